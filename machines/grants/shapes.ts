@@ -94,12 +94,12 @@ const isCopyEnd = anyOf(
 
 /** For each request of a link. A copy's task has `TASK_SHAPE` once it has its id. */
 export const LINK_SHAPES: Readonly<Record<LinkRequest<never>["type"], Shape>> = {
-  "link.open": { types: listOf(isText), offset: isWhole },
+  "link.open": { types: listOf(isText), after: optional(isText) },
   "link.report": { problem: (value) => value === null || isText(value) },
   "link.settle": { original: isOriginal, end: optional(isCopyEnd) },
   "copy.create": { original: isOriginal, task: isMap },
   "copy.release": { copy: isText },
-  "copy.list": { offset: isWhole },
+  "copy.list": { after: optional(isText) },
 };
 
 export function refuseMisshapen(scope: Scope, shape: Shape, value: object): Refusal | null {

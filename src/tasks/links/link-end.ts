@@ -1,5 +1,6 @@
 /** One of the two queues that a link joins, as the link's node there reaches it. */
 import type { LinkNotice, Original } from "../../../machines/tasks/links/requests.js";
+import { keyOf } from "../../../machines/tasks/links/tables.js";
 import type { Assignment, OfLink, RequestOf, TaskAnswer } from "../../../machines/tasks/requests.js";
 import type { AnswerTo, BoardLine } from "../client/board-line.js";
 import type { RemoteBoard } from "../client/task-board.js";
@@ -42,11 +43,13 @@ export class LinkEnd {
   /** Reads all pages, under one lease. */
   async list(
     line: BoardLine,
-    request: Omit<RequestOf<"link.open">, "offset"> | Omit<RequestOf<"copy.list">, "offset">,
+    request: Omit<RequestOf<"link.open">, "after"> | Omit<RequestOf<"copy.list">, "after">,
   ): Promise<readonly Original[]> {
     const originals: Original[] = [];
     for (;;) {
-      const page = await line.propose<"link.listed">({ ...request, ...this.#name, offset: originals.length });
+      const last = originals.at(-1);
+      const cursor = last && { after: keyOf(last) };
+      const page = await line.propose<"link.listed">({ ...request, ...this.#name, ...cursor });
       originals.push(...page.originals);
       if (!page.hasMore) return originals;
     }

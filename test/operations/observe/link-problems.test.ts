@@ -25,13 +25,13 @@ function answerTo<Type extends TaskAnswer["type"]>(board: TaskBoard, request: Ta
 /** Links the site `node.<lease>` to head office's queue. */
 function link(board: TaskBoard, lease: string): void {
   const site = `node.${lease}`;
-  board.ask(lease, { type: "link.open", types: ["t"], offset: 0 });
+  board.ask(lease, { type: "link.open", types: ["t"] });
   board.ask(lease, { ...WORKER, worker: `${site}#link:t`, capabilities: { site, [SITE_ONLY]: true }, link: site });
 }
 
 function siteQueue(): TaskBoard {
   const board = new TaskBoard();
-  board.ask("app", { type: "link.open", types: ["t"], offset: 0, ...OWN });
+  board.ask("app", { type: "link.open", types: ["t"], ...OWN });
   board.ask("app", { ...WORKER, worker: "app#link:t", capabilities: {}, ...OWN });
   return board;
 }

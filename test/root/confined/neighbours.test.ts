@@ -63,12 +63,12 @@ describe("a value of the wrong type", () => {
     { type: "task.fail", token: 1, isFinal: true, error: { message: "no", cause: { message: 1 } } },
     { type: "task.cancel", id: "leeds/1", reason: {} },
     { type: "worker.block", worker: "hq.leeds", task: { id: "leeds/2", type: "sale" }, message: {} },
-    { type: "link.open", types: [null], offset: 0 },
+    { type: "link.open", types: [null] },
     { type: "link.report", problem: {} },
     { type: "link.settle", original: { id: "a", createdMs: 0, round: 0 }, end: { state: "failed", error: 1 } },
     { type: "copy.create", original: null, task: { type: "sale" } },
     { type: "copy.create", original: { id: "a", createdMs: 0, round: 0 }, task: { type: "sale", needs: { a: null } } },
-    { type: "copy.list", offset: "all" },
+    { type: "copy.list", after: {} },
   ])("is rejected in $type", async (request) => {
     const { world, leeds } = await confinedTree();
     await world.settle(tasks(leeds).create({ type: "sale", id: "leeds/1" }));

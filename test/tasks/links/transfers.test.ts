@@ -185,3 +185,15 @@ it("drops a task that a site sends again after each of two restores, if only its
     expect(await run(site.queue.result("sale-1"))).toBe(1);
   }
 });
+
+it("shows the progress that a handler reports first thing", async () => {
+  const { office, site, run, sleep, pass } = await startShop();
+  await run(site.queue.work({ refund: ({ progress }) => progress(50).then(() => sleep(60_000)) }));
+  const create = () => office.queue.create({ type: "refund", ...AT_SITE });
+  for (let count = 0; count < 5; count++) {
+    const { id } = await run(create());
+    await pass(1_000);
+    expect((await run(office.queue.explain(id))).progress).toBe(50);
+    await pass(60_000);
+  }
+});
