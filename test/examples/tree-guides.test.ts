@@ -37,20 +37,27 @@ test("a confined plug-in gets the rejection that the guide prints", async () => 
   expect(stdout).toBe(blocksOf("guides/confine.md").find(({ language }) => language === "text")?.code);
 });
 
-test("head office books a site's sale, and the site pays a refund", async () => {
-  await using server = await startNatsServer();
+test("a site sells before NATS is up, head office books that sale, and the site pays a refund", async () => {
+  const port = await freePort();
   const cwd = filesOf("guides/sites.md");
-  const env = { ...process.env, NATS_URL: server.url };
-  const children = ["site.ts", "office.ts"].map((file) =>
-    spawn(process.execPath, ["--import", "tsx", file], { cwd, env, stdio: ["ignore", "pipe", "inherit"] }),
-  );
+  const env = { ...process.env, NATS_URL: `127.0.0.1:${port}` };
   let output = "";
-  for (const child of children) {
+  const start = (file: string): void => {
+    const child = spawn(process.execPath, ["--import", "tsx", file], {
+      cwd,
+      env,
+      stdio: ["ignore", "pipe", "inherit"],
+    });
     onTestFinished(() => signalChild(child, "SIGKILL", true));
     child.stdout.on("data", (text: Buffer) => (output += text.toString()));
-  }
+  };
   const lines = (): string[] => output.trim().split("\n").toSorted();
-  await expect.poll(lines, PATIENTLY).toEqual(["hq.s17 sold for 250 cents", "paid 100 cents"]);
+  start("site.ts");
+  await expect.poll(lines, PATIENTLY).toEqual(["sold"]);
+  const server = await startNatsServer({ port });
+  onTestFinished(() => server.stop());
+  start("office.ts");
+  await expect.poll(lines, PATIENTLY).toEqual(["hq.s17 sold for 250 cents", "paid 100 cents", "sold"]);
 });
 
 test(
