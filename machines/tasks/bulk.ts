@@ -10,6 +10,7 @@ import type { Board } from "./board.js";
 import { successorOf } from "./coalescing.js";
 import { cancelTask, redriveTask } from "./creation.js";
 import { matches, matching } from "./filters.js";
+import { COMPLETED_LATE } from "./links/tables.js";
 import { refuseGivenUp } from "./owners.js";
 import type { TaskRefusalCode } from "./refusals.js";
 import type { RequestOf, TaskFilter, TaskOutcome } from "./requests.js";
@@ -39,13 +40,15 @@ export function sweep(board: Board, request: RequestOf<"task.sweep">, startMs = 
 export function countSkipped(board: Board, { filter }: Sweep, untilMs: number): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const id of matching(board, filter, false)) {
-    const code = board.stand(id).sinceMs <= untilMs ? whySkipped(board, id) : undefined;
+    const code = board.stand(id).sinceMs <= untilMs ? whySkipped(board, id, filter) : undefined;
     if (code !== undefined) counts[code] = (counts[code] ?? 0) + 1;
   }
   return counts;
 }
 
-function whySkipped(board: Board, id: string): TaskRefusalCode | undefined {
+function whySkipped(board: Board, id: string, filter: TaskFilter): TaskRefusalCode | "COMPLETED_LATE" | undefined {
+  // Its retry says that somebody has looked at it, which nobody has who retries all dead tasks.
+  if (board.row(id)[0] === COMPLETED_LATE && filter.taskType !== COMPLETED_LATE) return "COMPLETED_LATE";
   if (successorOf(board, board.task(id)) !== undefined) return "REPLACED";
   return (refuseDeadLetter(board, id) ?? refuseGivenUp(board, id))?.code;
 }
@@ -62,7 +65,7 @@ export function* targets(board: Board, request: Sweep, untilMs: number): Iterabl
     const isTarget =
       action === "cancel"
         ? board.row(id)[4] <= untilMs && board.end(id) === undefined
-        : board.stand(id).sinceMs <= untilMs && whySkipped(board, id) === undefined;
+        : board.stand(id).sinceMs <= untilMs && whySkipped(board, id, filter) === undefined;
     if (isTarget) yield id;
   }
 }
@@ -92,7 +95,7 @@ export function redriveIds(
   for (const id of ids) {
     if (count > 0 && board.isFull) break; // TK7
     const isMatch = board.has(id) && board.stand(id).sinceMs <= untilMs && matches(board, id, filter);
-    const code = isMatch ? whySkipped(board, id) : undefined;
+    const code = isMatch ? whySkipped(board, id, filter) : undefined;
     if (code !== undefined) skipped[code] = (skipped[code] ?? 0) + 1;
     else if (isMatch) {
       const outcome = redriveTask(board, id);

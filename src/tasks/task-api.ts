@@ -183,7 +183,8 @@ export interface Tasks {
   redrive(id: string, options?: RedriveOptions): Promise<void>;
   /**
    * Retries all tasks that match, and counts them. `state` is `dead` by default, or else `cancelled` or `expired`.
-   * Skips and counts the tasks that `redrive` would reject. Not atomic: if it throws, the tasks that it has reached stay redriven.
+   * Skips and counts the tasks that `redrive` would reject, and those of the type `ft.completedLate` unless the filter names it.
+   * Not atomic: if it throws, the tasks that it has reached stay redriven.
    *
    * @throws RequestRefusedError (`TOO_MANY_TASKS`)
    */

@@ -1,4 +1,5 @@
 /** The board of tasks. */
+import { COMPLETED_LATE } from "../../../machines/tasks/links/tables.js";
 import type { TaskQueue, TasksHealth, TasksStats, TaskSummary } from "../../../machines/tasks/descriptions.js";
 import { describeNeed, type Needs } from "../../../machines/tasks/fitting.js";
 import { TASK_STATES } from "../../../machines/tasks/task.js";
@@ -93,8 +94,9 @@ const RETRY = { ...TARGET, force: param.optional(param.flag) };
 const BULK = { ...FILTER, reason: TARGET.reason };
 const TYPE = { type: param.text, reason: TARGET.reason };
 
-/** Why a bulk retry skips a task, by the code with which a single retry rejects it. */
+/** Why a bulk retry skips a task, by its key in `reasons`. */
 const SKIPS: Readonly<Record<string, string>> = {
+  COMPLETED_LATE: "a late completion is retried only by its id or its type",
   GIVEN_UP: "the actor or workflow step no longer waits",
   REPLACED: "replaced by a newer task",
   TOO_LARGE: "the input is too large",
@@ -105,7 +107,9 @@ export const TASK_ACTIONS = {
   "task.retry": serviceAction(RETRY, {
     check: ({ endpoint }, { id }) => tasks(endpoint).explain(id),
     async run({ endpoint }, { id, force = false }) {
+      const { type } = await tasks(endpoint).explain(id);
       await tasks(endpoint).redrive(id, { force });
+      if (type === COMPLETED_LATE) return { effect: `task ${id} is marked as completed, and no work is repeated` };
       return { effect: `task ${id} is queued again, with its attempts reset` };
     },
   }),

@@ -49,7 +49,10 @@ export interface RedriveResult {
   readonly count: number;
   /** How many matching tasks it has left as they are. Absent if there are none. */
   readonly skipped?: number;
-  /** The skipped tasks, counted by the `reason` with which `redrive` rejects them, such as `GIVEN_UP` or `REPLACED`. */
+  /**
+   * The skipped tasks, counted by the `reason` with which `redrive` rejects them, such as `GIVEN_UP` or `REPLACED`.
+   * `COMPLETED_LATE` counts those of the type `ft.completedLate`.
+   */
   readonly reasons?: Readonly<Record<string, number>>;
 }
 

@@ -53,7 +53,9 @@ export class LinkProblems {
   warn(type: string, error: unknown): void {
     if (isOutage(error) || !this.#warnings.allows(type)) return;
     const { core, link } = this.#port;
-    const fields = { event: "tasks.linkDelayed", path: core.path, link, type, err: toError(error) };
+    // An old root's error gives the same advice as the description, and the default logger would print both.
+    const cause = !isRootTooOld(error) && { err: toError(error) };
+    const fields = { event: "tasks.linkDelayed", path: core.path, link, type, ...cause };
     core.log.warn(fields, this.#describe(type, error));
   }
 
@@ -68,8 +70,7 @@ export class LinkProblems {
     const { link, isUp } = this.#port;
     const [root] = link.split(".", 1);
     const tasks = type === ALL_TYPES ? "tasks" : `tasks of the type ${type}`;
-    const isOld = reasonOf(error) === "ROOT_TOO_OLD";
-    const why = isOld ? `the root has no linkTasks: upgrade ${root} to 0.8.0 or later` : textOf(error);
+    const why = isRootTooOld(error) ? `the root has no linkTasks: upgrade ${root} to 0.8.0 or later` : textOf(error);
     return `${tasks} from ${isUp ? link : root} to ${isUp ? root : link} wait: ${why}`;
   }
 
@@ -82,6 +83,10 @@ export class LinkProblems {
     const down = this.#isDown && ({ isDown: true } as const);
     this.#port.from.send({ type: "link.report", problem, ...down }, this.#port.signal).catch(() => {});
   }
+}
+
+function isRootTooOld(error: unknown): boolean {
+  return reasonOf(error) === "ROOT_TOO_OLD";
 }
 
 function isOutage(error: unknown): boolean {

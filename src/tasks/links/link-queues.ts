@@ -12,6 +12,7 @@ import { type DeclaredTask, specOf, typeOf } from "../task-definition.js";
 import { queueClientOf } from "../tasks.js";
 import { LinkDirection } from "./link-direction.js";
 import { LinkEnd } from "./link-end.js";
+import { warnOfLocalHandlers } from "./local-handlers.js";
 
 type TaskType = string | DeclaredTask<never, unknown>;
 
@@ -47,6 +48,7 @@ export function linkQueues(local: Node, node: Node, options: LinkTasksOptions): 
   const own = new LinkEnd(queueClientOf(local), node.path);
   const tree = new LinkEnd(queueClientOf(node), null);
   const common = { core: coreOf(local) as NodeCore, link: node.path, slots, signal: closed.signal };
+  warnOfLocalHandlers(common, own.client.crew, up.keys());
   const directions = [
     new LinkDirection({ ...common, isUp: true, from: own, to: tree, types: up }),
     new LinkDirection({ ...common, isUp: false, from: tree, to: own, types: down }),

@@ -16,6 +16,8 @@ import { type RemoteBoard, unlessOver } from "../client/task-board.js";
 import { unpackValue } from "../client/task-values.js";
 
 export interface CrewMember extends ClaimOwner {
+  /** A link's workers leave them out. */
+  readonly types?: readonly string[];
   assigned(line: BoardLine, assignment: Assignment): void;
   replaced(): void;
   close(): Promise<void>;
@@ -33,6 +35,8 @@ export class Crew {
   readonly isolation: Isolation;
   /** Those that are not closed, by id. */
   readonly members = new Map<string, CrewMember>();
+  /** Called for each new worker, except those of links. */
+  readonly workerListeners = new Set<(member: CrewMember) => void>();
   readonly claims = new Registry<Claim, number>();
   readonly attempts: LocalAttempts<Claim>;
   /** How many its workers have reported outside of tasks. */

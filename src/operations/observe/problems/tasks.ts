@@ -68,7 +68,7 @@ function lateProblems(ids: readonly string[], countMax: number): readonly Proble
     state: "failed",
     remedy:
       "a task was given up, but its copy had completed: undo that work if it is unwanted. " +
-      "Then retry this record, which repeats no work and takes it off the list",
+      "Then retry this task, which repeats no work and takes it off the list",
     link: ["tasks", "", { state: "dead", type: COMPLETED_LATE }],
     commands: `use "fractal-tree explain task ID" and "fractal-tree task retry ID": ${named(ids)}`,
   };
