@@ -8,7 +8,7 @@ import type { Ancestry, QueueEntry } from "./records.js";
 import type { Run } from "./run.js";
 import type { Step } from "./step.js";
 
-/** The demand of a run that is part of a large fan-out. */
+/** The demand of a run that is part of a large fan-out, or retries a step. Both could keep newer runs out for long. */
 export const FAN_OUT = "fan-out";
 /** The demand of a run whose workers are not known. */
 export const ANY_WORKER = "any-worker";
@@ -25,7 +25,8 @@ export function queueEntryOf(run: Run): QueueEntry {
   const children = steps.reduce((sum, step) => sum + unexpandedChildrenOf(run, step), run.steps.children);
   const { createdMs, width } = ancestryBelow(run, children);
   const demands = isUndoing(run) ? [UNDO] : workersAhead(steps);
-  if (width > SMALL_FAN_OUT_MAX) demands.push(FAN_OUT);
+  const isRetrying = steps.some(({ record }) => record.status === "retrying");
+  if (width > SMALL_FAN_OUT_MAX || isRetrying) demands.push(FAN_OUT);
   // A burst creates many runs in one millisecond, and those that have begun go first.
   return { rankMs: hasBegun ? createdMs - 1 : createdMs, demands };
 }

@@ -21,6 +21,7 @@ async function overloaded(runsMax: number) {
       await wait(context);
       atWork.now -= 1;
     },
+    down: (context: StepContext<number>) => wait(context).then(() => fail()),
     flaky: ({ attempt }: StepContext) => attempt > 1 || fail(),
   };
   const flows = workflows(a, { runsMax, executors });
@@ -57,6 +58,16 @@ describe("runs that have begun", () => {
     const { clock, start, runs } = await overloaded(1);
     await start(sequential(work("charge", 10_000), ship), 3);
     await clock.advance(35_000);
+    expect(await runs("completed")).toBe(3);
+  });
+
+  it.each([1, 4])("share %i slots with new runs while they keep retrying", async (runsMax) => {
+    const { clock, start, runs } = await overloaded(runsMax);
+    const retry = { maxAttempts: 1_000, initialDelayMs: 6_000, maxDelayMs: 6_000 };
+    await start([{ id: "down", input: 2_000, retry }], 5 * runsMax);
+    await clock.advance(30_000);
+    await start([work("welcome")], 3);
+    await clock.advance(30_000);
     expect(await runs("completed")).toBe(3);
   });
 

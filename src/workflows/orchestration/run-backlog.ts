@@ -2,7 +2,8 @@
  * The queued runs that an orchestrator knows of, and the choice of the next one.
  *
  * WQB1. Runs are taken in the order of their top run's creation, so that work which has begun is finished first.
- * WQB2. Once large fan-outs have had their share of the slots, the first other run passes them.
+ * WQB2. Once large fan-outs have had their share of the slots, the first other run passes them. Runs that retry a
+ *       step count as part of a large fan-out.
  */
 import { ANY_WORKER, FAN_OUT } from "../../../machines/workflows/queue-entry.js";
 import { FREE_MAX, type FreeRun } from "../state/state-manager.js";
