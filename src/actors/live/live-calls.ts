@@ -25,7 +25,7 @@ import {
   type SendRequest,
 } from "./messages.js";
 import { ActorShedder, SKIP_REASON } from "../cluster/calls/actor-shedder.js";
-import { BatchLimit } from "./batch-limit.js";
+import { BatchLimit } from "../cluster/calls/batch-limit.js";
 import { addCallCounts } from "../cluster/calls/call-counts.js";
 import type { TimedCall } from "../../tree/calls/load-shedder.js";
 
@@ -195,7 +195,7 @@ export class LiveCalls {
     for (const [place, result] of (results ?? []).entries()) this.#answered(queue, batch[place] as Pending, result);
     if (results === null) return false;
     queue.shedder?.answered((batch[0] as Pending).name, sentAtMs);
-    queue.batchLimit.answered(results.length, this.#client.core.now() - sentAtMs);
+    queue.batchLimit.answered(results.length, this.#client.core.now() - sentAtMs, (batch[0] as Pending).timeoutMs);
     return true;
   }
 
@@ -210,7 +210,7 @@ export class LiveCalls {
         continue;
       }
       if (batch.length === 0 && skip(queue, pending)) continue;
-      if (!queue.batchLimit.hasRoom(batch.length, (batch[0] ?? pending).timeoutMs)) break;
+      if (batch.length >= queue.batchLimit.eventsMax((batch[0] ?? pending).timeoutMs)) break;
       roomBytes -= ITEM_BYTES + (event?.length ?? 0) + 3 * (idempotencyKey?.length ?? 0);
       batch.push(pending);
     }

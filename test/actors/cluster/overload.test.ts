@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { createMachine } from "xstate";
-import { actorKind, actors } from "../../../src/actors.js";
+import { assign, createMachine } from "xstate";
+import { actorKind, actors, type ActorState } from "../../../src/actors.js";
 import { liveKind, startApp } from "../../../src/app.js";
 import { readGauges } from "../../../src/operations/telemetry/gauges.js";
 import { offer, work } from "../../simulation/peaks/load.js";
@@ -30,6 +30,21 @@ async function distantActor() {
   };
 }
 
+function beforeCommits(state: ActorState, wait: () => Promise<unknown>): void {
+  const open = state.open.bind(state);
+  state.open = async (...opening) => {
+    const kind = await open(...opening);
+    const claim = kind.claim.bind(kind);
+    kind.claim = async (...claiming) => {
+      const store = await claim(...claiming);
+      const commit = store.commit.bind(store);
+      store.commit = (changes) => wait().then(() => commit(changes));
+      return store;
+    };
+    return kind;
+  };
+}
+
 test("a hot actor answers 90 percent of what it can at twice its capacity, and its caller says so", async () => {
   const { world, web, warnings, send } = await distantActor();
   const burst = offer(world.clock, 1_000, [0, 200], () => send(30_000));
@@ -46,6 +61,39 @@ test("a hot actor answers 90 percent of what it can at twice its capacity, and i
   expect(load.errors.at(-1)).toMatchObject({ code: "ACTOR_UNAVAILABLE", outcome: "notStarted" });
   expect(warnings).toMatchObject([{ event: "node.overloaded", target: 'the actor counter "hot"', name: "send" }]);
 });
+
+test.each([0, 200])(
+  "a hot actor that computes answers 90 percent of what it stores, after a burst of %i",
+  async (burst) => {
+    const cluster = new Cluster();
+    const { clock } = cluster.world;
+    let applied = 0;
+    let busyUntilMs = 0;
+    // Virtual time stands still in a step, so the step's 20 ms pass before its commit.
+    beforeCommits(cluster.state, () => work(clock, Math.max(0, busyUntilMs - clock.now())));
+    const compute = assign(() => {
+      busyUntilMs = Math.max(busyUntilMs, clock.now()) + 20;
+      applied++;
+      return {};
+    });
+    await cluster.host("a", [actorKind("counter", createMachine({ on: { add: { actions: compute } } }))]);
+    const counters = actors(cluster.node("web")).of("counter");
+    await cluster.settle(counters.create("hot"));
+    let answered = 0;
+    const send = (): void =>
+      void counters.send("hot", ADD, { timeoutMs: 1_500 }).then(
+        () => answered++,
+        () => {},
+      );
+    for (let n = 0; n < burst; n++) send();
+    for (let n = 0; n < 150 * 30; n++) clock.setTimeout(send, Math.round(n / 0.15));
+    await clock.advance(10_000);
+    const before = { applied, answered };
+    await clock.advance(25_000);
+    expect(answered - before.answered).toBeGreaterThan(0.9 * (applied - before.applied));
+    expect(answered - before.answered).toBeGreaterThan(0.7 * 50 * 20);
+  },
+);
 
 test("an actor that is out of reach is not called overloaded", async () => {
   const { world, warnings, send } = await distantActor();

@@ -6,6 +6,7 @@
  * AQ3. An error says `notStarted` only if no attempt can have been committed.
  * AQ4. Waiting calls are bounded, and so are the requests in flight to each shard, and their bytes to each host.
  * AQ5. A call is not repeated because of the size of an answer. Large answers make the next requests shorter.
+ * AQ6. Slow steps make the next requests shorter too, so that their calls are answered in time.
  */
 import { shardOf } from "../../../../machines/actors/placement.js";
 import { runDetached } from "../../../base/async-context.js";
@@ -183,13 +184,18 @@ export class ActorCalls implements PendingCallPort {
         const pause = attempt && this.#settle(shard, batch, attempt);
         if (attempt !== null && "value" in attempt && !queue.isEmpty) answerBytes = this.#measure(attempt.value.at(-1));
         if (pause !== null) await pause;
-        else if (batch[0] !== undefined) queue.shedder?.answered(batch[0].name, sentAtMs);
+        else if (batch[0] !== undefined) this.#noteAnswer(queue, batch[0], batch.length, sentAtMs);
       } catch (error) {
         this.#settleThrown(batch, error);
       }
       this.#leave(shard);
     }
     this.#queues.delete(id);
+  }
+
+  #noteAnswer(queue: CallQueue, first: PendingCall, calls: number, sentAtMs: number): void {
+    queue.shedder?.answered(first.name, sentAtMs);
+    if (!queue.isEmpty) queue.answered(first, calls, this.core.now() - sentAtMs); // AQ6
   }
 
   /** Rejects the first calls while they cannot be answered in time, and another call can be sent instead. */

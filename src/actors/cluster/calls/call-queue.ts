@@ -4,6 +4,7 @@
  */
 import { LinkedList } from "../../../../machines/state/linked-list.js";
 import type { ActorShedder } from "./actor-shedder.js";
+import { BatchLimit } from "./batch-limit.js";
 import type { PendingCall } from "./pending-call.js";
 
 const BATCH_BYTES_MAX = 32_768;
@@ -13,6 +14,13 @@ const ITEM_BYTES = 32;
 export class CallQueue extends LinkedList<PendingCall> {
   /** Set once a call has waited, behind another or for its shard. */
   shedder: ActorShedder | null = null;
+  #batchLimit: BatchLimit | null = null;
+
+  /** Notes how long a request took, whose first call is given. Call it while further calls wait. */
+  answered(first: PendingCall, calls: number, durationMs: number): void {
+    this.#batchLimit ??= new BatchLimit();
+    this.#batchLimit.answered(calls, durationMs, first.timeoutMs);
+  }
 
   rejectAll(error: unknown): void {
     for (const pending of this.toArray()) pending.reject(error);
@@ -25,10 +33,11 @@ export class CallQueue extends LinkedList<PendingCall> {
     const batch = [first];
     if (first.next === null) return batch;
     const bytesMax = Math.min(BATCH_BYTES_MAX, messageBytes / 2);
+    const callsMax = Math.min(batchMax, this.#batchLimit?.eventsMax(first.timeoutMs) ?? Infinity);
     let bytes = bytesOf(first);
     for (
       let pending: PendingCall | null = first.next;
-      pending !== null && batch.length < batchMax;
+      pending !== null && batch.length < callsMax;
       pending = pending.next
     ) {
       bytes += bytesOf(pending);
