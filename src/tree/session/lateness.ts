@@ -40,7 +40,7 @@ export function asWritten(nowMs: number): number | undefined {
 }
 
 /** Whether somebody waits for what the message brings about, and may give up. */
-function isCall(message: Message | UnknownMessage): message is CommandRun | StatusRequest | StatusCall {
+export function isCall(message: Message | UnknownMessage): message is CommandRun | StatusRequest | StatusCall {
   const { kind } = message;
   return kind === "command.run" || kind === "status.request" || kind === "status.call";
 }

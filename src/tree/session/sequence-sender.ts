@@ -19,6 +19,7 @@ import type { Clock } from "../../base/time/clock.js";
 import { isOver, presentTurn } from "../../base/time/turns.js";
 import type { Message, UnknownMessage } from "../protocol/messages.js";
 import { bodyBytes, isLeadingPart, wholeOf } from "../protocol/parts.js";
+import { LinkBacklog } from "./link-backlog.js";
 import {
   isCheapToRepeat,
   LossRepair,
@@ -57,6 +58,7 @@ export interface SequenceSender {
   /** Another message can be kept. */
   readonly hasRoom: boolean;
   readonly window?: SendWindow;
+  readonly backlog?: LinkBacklog;
   /** Unacknowledged parts that do not end a message. */
   readonly extraParts?: number;
   /** Numbers a message, keeps it, and sends it as soon as the window allows. */
@@ -90,6 +92,7 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
   releasedSeq = 0;
   extraParts = 0;
   readonly window: SendWindow;
+  readonly backlog: LinkBacklog;
   readonly #port: SequenceSenderPort;
   readonly #unacked = new Unacknowledged();
   /** When the oldest message was last written; null while none was. */
@@ -109,6 +112,7 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
   constructor(port: SequenceSenderPort) {
     this.#port = port;
     this.window = new SendWindow(port.clock);
+    this.backlog = new LinkBacklog(this, port.clock);
   }
 
   get acknowledgedSeq(): number {
@@ -169,6 +173,7 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
   }
 
   written(_lastSeq: number, nowMs: number): void {
+    this.backlog.written(nowMs);
     if (this.#writtenAtMs !== null || this.#unacked.size === 0) return;
     this.#writtenAtMs = nowMs;
     this.#pauseMs = retransmitPauseMs(this.#timeouts);
@@ -179,6 +184,7 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
     const seq = Math.min(claimedSeq, this.releasedSeq);
     if (seq <= this.acknowledgedSeq) return this.heard();
     this.#forget(seq);
+    this.backlog.acknowledged();
     this.#timeouts = 0;
     this.#writtenAtMs = null;
     if (this.#unacked.size === 0) {

@@ -136,6 +136,8 @@ describe("what a caller knows of a call when its executor leaves in order", () =
       takesUrgent: true,
       transmit: () => {},
       transmitCancel: () => {},
+      isFull: false,
+      lostToBacklog: () => {},
     };
     const calls = new CallTable(port);
     const toCall = (id: string, idempotent: boolean): OutgoingCall => {

@@ -21,6 +21,8 @@ describe("handing calls on", () => {
       firstCredit: 0,
       transmit: ({ id }) => transmitted.push(`${name} ${id}`),
       transmitCancel: () => {},
+      isFull: false,
+      lostToBacklog: () => {},
     });
     const older = new CallTable(port("older"));
     const newer = new CallTable(port("newer"));

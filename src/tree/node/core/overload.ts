@@ -3,7 +3,7 @@ import type { NodeCore } from "./core.js";
 import { RateLimit } from "../../../base/time/rate-limit.js";
 
 export interface Overload {
-  /** What the calls wait for: the path of a node or a pool, or an actor. */
+  /** What the calls wait for: the path of a node or a pool, an actor, or a link. */
   readonly target: string;
   /** The operation of the latest call that was lost. */
   readonly name: string;
@@ -40,6 +40,12 @@ export function noteOverload(core: NodeCore, overload: Overload): void {
     { event: "node.overloaded", path: core.path, target, name },
     `${describeOverload(overload)}; ${remedy}`,
   );
+}
+
+/** Notes a call that was lost while it waited for the link to a peer. */
+export function noteLinkOverload(core: NodeCore, peer: string, name: string): void {
+  const remedy = "send fewer or smaller calls, and check the link's bandwidth and whether the peer stalls";
+  noteOverload(core, { target: `the link to ${peer}`, name, remedy });
 }
 
 /** Returns the overload that has cost the node a call within the last minute. */

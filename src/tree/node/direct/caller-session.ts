@@ -27,6 +27,7 @@ import type { Clock } from "../../../base/time/clock.js";
 import { toCommandRun } from "../children/command-run.js";
 import type { NodeCore, Outlet } from "../core/core.js";
 import { deathEvidenceOf } from "../core/death-evidence.js";
+import { noteLinkOverload } from "../core/overload.js";
 
 /** `left`: the member stopped in order. `silent`: it did not answer. `refused`: it opened no session. `closed`: anything else. */
 export type SessionEnd = "left" | "silent" | "refused" | "closed";
@@ -178,6 +179,14 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
   publish(frame: FrameLetter, ttlMs: number): boolean {
     this.#core.tap?.carried(this.#core.path, this.#port.path, frame.messages);
     return this.#core.publish(this.#port.outlet, frame, ttlMs, this.#port.hintSubject);
+  }
+
+  get isFull(): boolean {
+    return this.channel?.isFull === true;
+  }
+
+  lostToBacklog(name: string): void {
+    noteLinkOverload(this.#core, this.#port.path, name);
   }
 
   transmit(call: OutgoingCall): void {

@@ -32,6 +32,8 @@ export class CallsHere implements Way {
       absence: "",
       hasHadOthers: false,
       takesUrgent: true,
+      isFull: false,
+      lostToBacklog: () => {},
       // The caller goes on first, also if that is a handler which is just being started.
       transmit: (call) => port.core.options.clock.defer(() => this.#run(call)),
       transmitCancel: (id) => this.#cancel(id),
