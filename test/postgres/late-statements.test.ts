@@ -19,7 +19,11 @@ async function enableTls(server: Postgres): Promise<void> {
   await expect.poll(() => queryOnce(server, "show ssl")).toEqual([{ ssl: "on" }]);
 }
 
-it.for(["disable", "no-verify"])("do not reach the server when the network returns, with sslmode=%s", async (mode) => {
+it.for([
+  { mode: "disable", by: "runtime", says: "did not answer within 300 ms" },
+  { mode: "no-verify", by: "runtime", says: "did not answer within 300 ms" },
+  { mode: "disable", by: "driver", says: "Query read timeout" },
+])("do not arrive later, with sslmode=$mode and a timeout of the $by", async ({ mode, by, says }) => {
   needsHosts();
   await using hosts = new Hosts("app", "db");
   await using server = await postgresOn(hosts, "db");
@@ -30,7 +34,7 @@ it.for(["disable", "no-verify"])("do not reach the server when the network retur
     queryOnce(server, "select ssl from pg_stat_activity join pg_stat_ssl using (pid) where client_addr is not null");
 
   const program = join(inject("programs"), "test/postgres/late-writer.js");
-  const writer = hosts.spawn("app", [process.execPath, program, `${server.url}?sslmode=${mode}`], {
+  const writer = hosts.spawn("app", [process.execPath, program, `${server.url}?sslmode=${mode}`, by], {
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   });
   await once(writer, "message");
@@ -38,7 +42,7 @@ it.for(["disable", "no-verify"])("do not reach the server when the network retur
   hosts.cut(["app"]);
   writer.send("write");
   const [outcome] = await once(writer, "message");
-  expect(outcome).toContain("did not answer within 300 ms");
+  expect(outcome).toContain(says);
 
   hosts.heal();
   await expect.poll(sessions).toEqual([]);
