@@ -103,6 +103,19 @@ it("starts children in processes of their own, which end with their parent's", a
   expect(world.network.stats.sent).toBe(await sentAfter(world, 10_000));
 });
 
+it("restarts a started child whose start hook throws, without an unhandled rejection", async () => {
+  const world = new SimulatedWorld({ seed: 1 });
+  let starts = 0;
+  const start = world.starter((here, { path }) => {
+    const node = createNode({ path, ...here, logger: "silent" });
+    node.onStart("database", () => (++starts === 1 ? Promise.reject(new Error("down")) : undefined));
+    return node;
+  });
+  const children = [{ id: "orders", start }];
+  const shop = world.process("shop", (here) => createNode({ path: "shop", ...here, logger: "silent", children }));
+  expect([await world.until(() => shop.state === "SYNCHRONIZED", { withinMs: 60_000 }), starts]).toEqual([true, 2]);
+});
+
 /** Messages sent in all once more time has passed: nobody lives who could send any. */
 async function sentAfter(world: SimulatedWorld, ms: number): Promise<number> {
   await world.run(ms);
