@@ -225,6 +225,27 @@ it.for([
   expect(app.warnings).toEqual(["checkpoints.unfinished"]);
 });
 
+it("a checkpoint of 90 s completes beside one that keeps snoozing", async () => {
+  let renders = 0;
+  await using app = await start(async ({ checkpoint }): Promise<void> => {
+    const render = checkpoint("render", () => (renders++, elapse(app, 90_000)));
+    await Promise.all([render, checkpoint("payment", () => Promise.reject(snooze(30_000)))]);
+  });
+  await app.tasks.create({ ...JOB, timeoutMs: DAY_MS });
+  await app.pass(600_000);
+  expect(renders).toBe(2);
+});
+
+it("warns once for a type whose handler catches an error that has waited", async () => {
+  await using app = await start(async ({ checkpoint }): Promise<void> => {
+    const slow = checkpoint("slow", () => elapse(app, 1_000));
+    await Promise.allSettled([slow, checkpoint("bad", () => Promise.reject(new Error("busy")))]);
+  });
+  for (const id of ["a", "b"]) await app.tasks.create({ type: "job", id });
+  await app.pass(2_000);
+  expect(app.warnings).toEqual(["checkpoints.errorDelayed"]);
+});
+
 it("still times out after an error has waited", async () => {
   await using app = await start(async ({ checkpoint, signal }): Promise<void> => {
     const slow = checkpoint("slow", () => Promise.race([elapse(app, DAY_MS), once(signal, "abort")]));

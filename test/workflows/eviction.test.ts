@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, fromWorkflow } from "../../src/app.js";
+import { actorKind, fromWorkflow, type TaskContext } from "../../src/app.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import { stores } from "../../src/services.js";
 import { testApp } from "../../src/testing/index.js";
@@ -52,6 +52,20 @@ it("deletes only what a run needs: completed runs before failed ones, and the ol
   await overfill(2.5 * RUN_BYTES);
   await flows.create(ECHO);
   expect(await kept()).toEqual(["failed-2"]);
+});
+
+it("gives way to a checkpoint too", async () => {
+  const executors = { echo: () => randomBytes(RUN_BYTES).toString("base64") };
+  const tasks = { job: ({ checkpoint }: TaskContext) => checkpoint("answer", () => "short") };
+  const parts = { services: { store: { bytesMax: BYTES_MAX } } };
+  await using app = await testApp({ name: "shop", logger: "silent", parts, tasks, workflows: { executors } });
+  for (let count = 0; count < 30; count++) {
+    await app.workflows.run(ECHO);
+    await app.pass(10_000);
+  }
+  await app.tasks.create({ type: "job", id: "j" });
+  await app.pass(10_000);
+  expect((await app.tasks.get("j"))?.state).toBe("completed");
 });
 
 it("counts a run's children, and the parts of a large new run", async () => {

@@ -11,6 +11,7 @@ interface TaskName {
 export class CheckpointWarnings {
   readonly #node: Endpoint;
   readonly #limiter: LogLimiter;
+  readonly #typesThatCaught = new Set<string>();
 
   constructor(node: Endpoint) {
     this.#node = node;
@@ -21,7 +22,17 @@ export class CheckpointWarnings {
     if (checkpoint === undefined || this.#limiter.admit(`unfinished ${type}`) === null) return;
     coreOf(this.#node)?.log.warn(
       { event: "checkpoints.unfinished", path: this.#node.path, task: id, type, checkpoint },
-      `an attempt of task ${id} (${type}) ended while its checkpoint ${JSON.stringify(checkpoint)} was running, so the next attempt repeats that work: throw or snooze inside a checkpoint, which waits up to a minute for the others, or first await them with Promise.allSettled`,
+      `an attempt of task ${id} (${type}) ended while its checkpoint ${JSON.stringify(checkpoint)} was running, so the next attempt repeats that work: throw or snooze inside a checkpoint, which waits a while for the others, or first await them with Promise.allSettled`,
+    );
+  }
+
+  /** The handler has completed although an error had to wait. Logged once for each type. */
+  errorDelayed({ id, type }: TaskName): void {
+    if (this.#typesThatCaught.has(type)) return;
+    this.#typesThatCaught.add(type);
+    coreOf(this.#node)?.log.warn(
+      { event: "checkpoints.errorDelayed", path: this.#node.path, task: id, type },
+      `task ${id} (${type}) caught the error of a checkpoint, which had waited for its other checkpoints and held back their results: catch the error inside the checkpoint's work`,
     );
   }
 
