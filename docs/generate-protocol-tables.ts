@@ -1,5 +1,5 @@
 /**
- * Writes the generated parts of `docs/reference/protocol.md`: the table of all kinds, from the layouts, and below each example's
+ * Writes the generated parts of `docs/internals/protocol.md`: the table of all kinds, from the layouts, and below each example's
  * value its bytes, annotated. Everything else in that file is written by hand; `test/tree/protocol/examples.test.ts` holds it
  * true.
  *
@@ -14,7 +14,7 @@ import { decodePayload } from "../src/tree/protocol/payload.js";
 import { toFrame } from "../test/tree/protocol/examples-document.js";
 import { writeOrCheck } from "./generated-page.js";
 
-const PAGE = "docs/reference/protocol.md";
+const PAGE = "docs/internals/protocol.md";
 
 const KINDS = Object.keys(LAYOUTS) as Message["kind"][];
 

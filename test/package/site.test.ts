@@ -42,7 +42,7 @@ test("the search works in a browser, from files and without a network", async ()
   expect(await page.locator(":target").innerText()).toContain("outboxMax");
 });
 
-test.each(["reference/protocol", "reference/machines", "internals/architecture", "internals/decisions"])(
+test.each(["internals/protocol", "reference/machines", "internals/architecture", "internals/decisions"])(
   "%s is linked from the index, but is in neither the navigation nor the search",
   (name) => {
     const [content, navigation] = read("docs/README.html").split('<nav id="site-pages"');

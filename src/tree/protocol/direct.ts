@@ -1,4 +1,4 @@
-/** The ticket request of direct routes, its answer, and the member list. `docs/reference/protocol.md` specifies them. */
+/** The ticket request of direct routes, its answer, and the member list. `docs/internals/protocol.md` specifies them. */
 import type { Epoch } from "../../../machines/node/epoch.js";
 import type { SpareOptions } from "../../../machines/pools/sparing.js";
 import { isBytes } from "../../base/realms.js";

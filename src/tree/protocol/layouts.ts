@@ -1,4 +1,4 @@
-/** The definitions of `messages.ts` as lookup tables, for the codec and the tables of `docs/reference/protocol.md`. */
+/** The definitions of `messages.ts` as lookup tables, for the codec and the tables of `docs/internals/protocol.md`. */
 import {
   DOWN_MESSAGES,
   type FieldType,

@@ -1,6 +1,6 @@
 /**
  * Defines each kind of the ten COORD_* messages once: its numbers, its delivery and its fields. The messages' types and
- * `layouts.ts` are derived from the definitions. `docs/reference/protocol.md` is the normative text.
+ * `layouts.ts` are derived from the definitions. `docs/internals/protocol.md` is the normative text.
  *
  * The order of a definition's keys is the order on the wire. Never reorder them, and add a field only at the end of a
  * kind, as `optional` or `omittable`. A new field of a call or an answer also needs its lines in `call-formats.ts`.

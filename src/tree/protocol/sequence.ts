@@ -1,4 +1,4 @@
-/** The built-in operation by which a node tells what it sends, receives and decides: see "Sequences" in `docs/reference/protocol.md`. */
+/** The built-in operation by which a node tells what it sends, receives and decides: see "Sequences" in `docs/internals/protocol.md`. */
 import type { CoordinationContext, CoordinationState } from "../../../machines/node/coordination.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { isUint } from "./fields.js";

@@ -63,7 +63,7 @@ function readable(subject: string, bytes: Uint8Array): string {
 }
 
 /**
- * A parent that hears a stale session calls its child, which opens a new one with it (docs/reference/protocol.md, section 5). The
+ * A parent that hears a stale session calls its child, which opens a new one with it (docs/internals/protocol.md, section 5). The
  * calls go on in it.
  */
 const isRenewal = (event: string): boolean => / sees \w+ (?:opening|alive)$/.test(event);

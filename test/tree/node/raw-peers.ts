@@ -1,5 +1,5 @@
 /**
- * Peers without the runtime: they write and read bare MessagePack arrays, as docs/reference/protocol.md says, and know only the
+ * Peers without the runtime: they write and read bare MessagePack arrays, as docs/internals/protocol.md says, and know only the
  * mandatory kinds. What they send is version 1 as an older or a newer program would speak it: each frame and message has
  * an element that nobody knows, and now and then comes a kind that nobody knows.
  */

@@ -31,7 +31,7 @@ function withElement(place: number, value: unknown): Uint8Array {
 }
 
 function block(fence: string): string {
-  const text = readFileSync(new URL("../../../docs/reference/protocol.md", import.meta.url), "utf8");
+  const text = readFileSync(new URL("../../../docs/internals/protocol.md", import.meta.url), "utf8");
   const [, found] = text.match(new RegExp(`^\`\`\`${fence}\\n([\\s\\S]*?)^\`\`\`$`, "m")) ?? [];
   if (found === undefined) throw new Error(`there is no block ${fence}`);
   return found;

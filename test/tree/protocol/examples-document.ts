@@ -1,4 +1,4 @@
-/** Reads `docs/reference/protocol.md`: the layouts and examples of all kinds, and its tables. */
+/** Reads `docs/internals/protocol.md`: the layouts and examples of all kinds, and its tables. */
 import { existsSync, readFileSync } from "node:fs";
 import { type FieldType, LAYOUTS } from "../../../src/tree/protocol/layouts.js";
 import type { Message } from "../../../src/tree/protocol/messages.js";
@@ -22,7 +22,7 @@ export interface Example {
   readonly bytes: Uint8Array;
 }
 
-const FILE = new URL("../../../docs/reference/protocol.md", import.meta.url);
+const FILE = new URL("../../../docs/internals/protocol.md", import.meta.url);
 const TEXT = readFileSync(FILE, "utf8");
 
 export function kindSections(): readonly KindSection[] {

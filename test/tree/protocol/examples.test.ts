@@ -1,4 +1,4 @@
-/** `docs/reference/protocol.md` says what the program does: layouts, examples byte for byte, constants and defaults. */
+/** `docs/internals/protocol.md` says what the program does: layouts, examples byte for byte, constants and defaults. */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { memoryTransport } from "../../../src/index.js";

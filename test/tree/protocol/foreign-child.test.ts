@@ -1,5 +1,5 @@
 /**
- * A child written from `docs/reference/protocol.md` alone, as somebody in another language would: MessagePack, a transport, timers
+ * A child written from `docs/internals/protocol.md` alone, as somebody in another language would: MessagePack, a transport, timers
  * and the numbers of the document; nothing of `src/tree/protocol` or `src/tree/node`. Its parent is a real node.
  */
 import { formatEpoch } from "../../../machines/node/epoch.js";
