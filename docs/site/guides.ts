@@ -1,25 +1,13 @@
 /** The README and docs/ as pages, and with them every file of the repository that they link to. */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, posix } from "node:path";
+import { listedPages } from "./listed-pages.js";
 import { codeBlock, followLinks, writeMarkdown } from "./markdown.js";
 import { packedFiles } from "./packed.js";
 import { escaped, Page } from "./page.js";
 
-/** The folders of `docs/` with their titles, and the pages that come first in each. Other pages follow by name. */
-const GROUPS: readonly { readonly folder: string; readonly title: string; readonly first: string }[] = [
-  {
-    folder: "guides",
-    title: "Guides",
-    first:
-      "supervision embedding choosing-a-tool actors live-actors tasks workflows tasks-in-actors schedules transactions testing actor-hosts setup fleet sites",
-  },
-  { folder: "operations", title: "Operations", first: "production backup troubleshooting dashboard" },
-  { folder: "concepts", title: "Concepts", first: "overview guarantees" },
-  { folder: "reference", title: "Reference", first: "glossary errors" },
-];
-
-/** Pages for contributors. They are built and can be linked, but the navigation and the search leave them out. */
-const INTERNAL = /^docs\/(?:internals\/|reference\/(?:protocol|machines)\.md$)/;
+/** Its lists are the navigation. Other pages are built and can be linked, but the navigation and the search leave them out. */
+const INDEX = "docs/README.md";
 
 /** A page's path in a code span, which is how the packed pages refer to those that the package leaves out. */
 const NAMED_PAGE = /<code>(docs\/internals|docs\/[\w/-]+\.md|CONTRIBUTING\.md)<\/code>(?!<\/a>)/g;
@@ -36,13 +24,10 @@ export class Guides {
   constructor(root: string) {
     this.#root = root;
     this.#add("README.md", "Start");
-    for (const name of readdirSync(join(root, "docs"))) if (name.endsWith(".md")) this.#add(`docs/${name}`, "Start");
-    for (const { folder, title, first } of GROUPS) {
-      const path = join(root, "docs", folder);
-      const all = existsSync(path) ? readdirSync(path).filter((name) => name.endsWith(".md")) : [];
-      for (const name of [...first.split(" ").map((each) => `${each}.md`), ...all])
-        this.#add(`docs/${folder}/${name}`, title);
-    }
+    this.#add(INDEX, "Start");
+    const index = this.pages.has(INDEX) ? readFileSync(join(root, INDEX), "utf8") : "";
+    for (const { link, group } of listedPages(index)) this.#add(posix.join("docs", link), group);
+    for (const name of readdirSync(join(root, "docs"))) if (name.endsWith(".md")) this.#add(`docs/${name}`, "More");
     for (const file of ["CHANGELOG.md", "CONTRIBUTING.md"]) this.#add(file, "More");
     // The map grows by what is linked meanwhile.
     for (const [file, page] of this.pages) this.#write(file, page);
@@ -70,7 +55,7 @@ export class Guides {
     if (PICTURE.test(file)) this.pictures.add(file);
     else {
       const path = file === "README.md" ? "index.html" : `${file.replace(/\.md$/, "")}.html`;
-      this.pages.set(file, new Page(path, INTERNAL.test(file) ? null : group));
+      this.pages.set(file, new Page(path, group));
     }
   }
 

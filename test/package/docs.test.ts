@@ -59,6 +59,16 @@ test("messages and docstrings name only packed pages", () => {
   expect(named.filter((page) => !PACKED_MANUAL.includes(page))).toEqual([]);
 });
 
+test("the site's navigation has every packed page, in the index's groups", () => {
+  const { pages } = new Guides(ROOT);
+  const groupOf = (page: string): string | null => pages.get(page)?.group ?? null;
+  expect(PACKED_MANUAL.filter((page) => groupOf(page) === null)).toEqual([]);
+  expect(groupOf("docs/guides/supervision.md")).toBe("Build a supervised service");
+  expect(groupOf("docs/guides/calls.md")).toBe("Guides: Processes");
+  expect(groupOf("docs/operations/raft.md")).toBe("Operations");
+  expect(groupOf("docs/internals/protocol.md")).toBeNull();
+});
+
 test("the index lists every packed page", () => {
   const index = read("docs/README.md");
   const pages = PACKED_MANUAL.filter((page) => page !== "docs/README.md");
