@@ -1,4 +1,4 @@
-/** Performs docs/operations/raft.md with real processes, while a client keeps writing to the store. */
+/** Performs docs/operations/raft.md and backup.md with real processes, while a client keeps writing to the store. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync, rmSync, truncateSync, writeFileSync, existsSync, copyFileSync } from "node:fs";
