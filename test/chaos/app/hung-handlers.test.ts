@@ -60,15 +60,22 @@ function crashed(interruptions: number, more: AppRecord[]): AppRecord[] {
   return runWith([create(17_900, "t"), more, afterDeploy(1)], { tasks });
 }
 
-const HANDOVER_TIMEOUT = at(
-  19_900,
-  { type: "logged", event: "user.failed", message: "", code: "WAIT_TIMED_OUT" },
-  "r2",
-);
-
-function stall(atMs: number): AppRecord {
-  return at(atMs, { type: "logged", event: "node.stalled", message: "" }, "r1");
+function hookTimeout(hook: string, process = "r2"): AppRecord {
+  const message = `the hook ${hook} failed: its end did not happen within 900 ms`;
+  return at(19_900, { type: "logged", event: "user.failed", message, code: "WAIT_TIMED_OUT" }, process);
 }
+
+const HANDOVER_TIMEOUT = hookTimeout("services");
+
+function stall(atMs: number, process = "r2"): AppRecord {
+  return at(atMs, { type: "logged", event: "node.stalled", message: "" }, process);
+}
+
+function leading(atMs: number, process: string): AppRecord {
+  return at(atMs, { type: "logged", event: "app.leading", message: "" }, process);
+}
+
+const STARVED = [stall(19_800), HANDOVER_TIMEOUT];
 
 const PAIRS: readonly Pair[] = [
   ...[false, true].flatMap((isStep): Pair[] => [
@@ -106,14 +113,36 @@ const PAIRS: readonly Pair[] = [
     (isBroken) => crashed(1, [...fault(isBroken ? 1_000 : 15_000, isBroken ? 2_000 : 18_500), ...deploy("r2", 20_000)]),
   ],
   ...[
-    { missing: "a stall", rest: [HANDOVER_TIMEOUT] },
-    { missing: "a timeout of its handover", rest: [stall(19_800)] },
-    { missing: "a stall at that time", rest: [HANDOVER_TIMEOUT, stall(17_000)] },
-  ].map(({ missing, rest }): Pair => [
-    `a stop on a starved machine may be a crash, but not without ${missing}`,
+    { flaw: "without a stall", rest: [HANDOVER_TIMEOUT] },
+    { flaw: "without a timeout", rest: [stall(19_800)] },
+    { flaw: "with a stall before the stop", rest: [stall(17_000), HANDOVER_TIMEOUT] },
+    { flaw: "with a stall after the timeout", rest: [HANDOVER_TIMEOUT, stall(19_950)] },
+    { flaw: "with a bystander's stall", rest: [stall(19_800, "r1"), HANDOVER_TIMEOUT] },
+    { flaw: "with another hook's timeout", rest: [stall(19_800), hookTimeout("http")] },
+    { flaw: "with another replica's timeout", rest: [stall(19_800), hookTimeout("services", "r1")] },
+  ].map(({ flaw, rest }): Pair => [
+    `a stop on a starved machine may be a crash, but not ${flaw}`,
     11,
     "count as 1 crashes",
-    (isBroken) => crashed(1, [...deploy("r2", 20_000), ...(isBroken ? rest : [HANDOVER_TIMEOUT, stall(19_800)])]),
+    (isBroken) => crashed(1, [...deploy("r2", 20_000), ...(isBroken ? rest : STARVED)]),
+  ]),
+  [
+    "a stall of the root may make a stop a crash, but not that of a former root",
+    11,
+    "count as 1 crashes",
+    (isBroken) => {
+      const roots = [leading(100, "r1"), ...(isBroken ? [leading(5_000, "r2")] : [])];
+      return crashed(1, [...deploy("r2", 20_000), ...roots, stall(19_800, "r1"), HANDOVER_TIMEOUT]);
+    },
+  ],
+  ...[
+    { promise: 11, message: "count as 2 crashes" },
+    { promise: 2, message: "t counts 2 crashes" },
+  ].map(({ promise, message }): Pair => [
+    `a stop on a starved machine is at most one crash for promise ${promise}`,
+    promise,
+    message,
+    (isBroken) => crashed(isBroken ? 2 : 1, [...deploy("r2", 20_000), ...STARVED]),
   ]),
   [
     "only kills let a task run alone",

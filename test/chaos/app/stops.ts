@@ -1,11 +1,14 @@
 /** Tells which stops of a run were orderly: the replica got SIGTERM, and no other fault could hinder its handover. */
 import { overlaps, type Span } from "./calm.js";
 import type { Execution, History, Process } from "./history.js";
+import type { RecordOf } from "./records.js";
 
 const DEPLOYS = new Set(["restartOne", "rollingDeploy", "upgradeBesideTransaction", "rolledBackCanary"]);
 const FREEZES = new Set(["freezeRoot", "freezeStandby", "crashDatabaseWhileFrozen", "blockEventLoop"]);
 /** How the signals of a task and of a step show a stop. */
 const STOP_REASON = /^NodeEndedError|its orchestrator stops$/;
+/** How a replica logs the failure of a stop hook that hands its work over. */
+const HANDOVER_FAILURE = /^the hook (actors|services|workflows) failed/;
 
 /** Whether only orderly stops touch the span. If several replicas stop at once, the root may be gone before a handover. */
 export function hasOnlyOrderlyStops(history: History, [fromMs, toMs]: Span): boolean {
@@ -29,21 +32,41 @@ function hasFault(history: History, span: Span, matches: (what: string) => boole
 }
 
 export function hasStoppedInOrder(history: History, process: Process): boolean {
-  const { stoppingMs, goneMs } = process;
-  if (stoppingMs >= goneMs || wasStarvedDuringStop(history, process)) return false;
-  return hasOnlyOrderlyStops(history, [stoppingMs, goneMs]);
+  return crashesExcusedBy(history, process) === 0;
 }
 
-/** Whether the handover ran out of time while a replica's event loop stalled. A timeout without a stall is a bug. */
+/** How many crashes of one task the end of the process explains: none after an orderly stop, and one after a starved one. */
+export function crashesExcusedBy(history: History, process: Process): number {
+  const { stoppingMs, goneMs } = process;
+  if (stoppingMs >= goneMs || !hasOnlyOrderlyStops(history, [stoppingMs, goneMs])) return Infinity;
+  return wasStarvedDuringStop(history, process) ? 1 : 0;
+}
+
+/** Whether the handover ran out of time after this replica or the root had stalled. A timeout without a stall is a bug. */
 function wasStarvedDuringStop(history: History, { id, stoppingMs, goneMs }: Process): boolean {
   const logs = history.of("logged").filter(({ atMs }) => atMs >= stoppingMs && atMs <= goneMs);
-  const hasStall = logs.some(({ event }) => event === "node.stalled");
-  const ownLogs = logs.filter(({ process }) => process === id);
-  return hasStall && ownLogs.some(({ event, code }) => event === "user.failed" && code === "WAIT_TIMED_OUT");
+  const timeout = logs.findLast((log) => log.process === id && isHandoverTimeout(log));
+  if (timeout === undefined) return false;
+  const stalls = logs.filter(({ event, atMs }) => event === "node.stalled" && atMs <= timeout.atMs);
+  return stalls.some(({ process, atMs }) => process === id || process === rootAt(history, atMs));
+}
+
+function isHandoverTimeout({ event, code, message }: RecordOf<"logged">): boolean {
+  return event === "user.failed" && code === "WAIT_TIMED_OUT" && HANDOVER_FAILURE.test(message);
+}
+
+function rootAt(history: History, whenMs: number): string | undefined {
+  return history.of("logged").findLast(({ event, atMs }) => event === "app.leading" && atMs <= whenMs)?.process;
 }
 
 /** Whether an orderly stop aborted the execution before a timeout, a cancellation or the loss of its lease did. */
-export function isCutByStop(history: History, { start, abort }: Execution): boolean {
-  if (abort === undefined || !STOP_REASON.test(abort.reason)) return false;
-  return history.processes.some((each) => each.id === start.process && hasStoppedInOrder(history, each));
+export function isCutByStop(history: History, execution: Execution): boolean {
+  return crashesExcusedIn(history, execution) === 0;
+}
+
+/** How many crashes the end of the execution explains. There is no limit unless a stop aborted it. */
+export function crashesExcusedIn(history: History, { start, abort }: Execution): number {
+  const process = history.processes.find(({ id }) => id === start.process);
+  if (process === undefined || abort === undefined || !STOP_REASON.test(abort.reason)) return Infinity;
+  return crashesExcusedBy(history, process);
 }

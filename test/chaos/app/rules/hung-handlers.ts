@@ -2,7 +2,7 @@
 import { groupBy } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import type { Execution, History } from "../history.js";
-import { hasOnlyOrderlyStops, isCutByStop } from "../stops.js";
+import { crashesExcusedIn, hasOnlyOrderlyStops, isCutByStop } from "../stops.js";
 
 export function* hungHandlers(history: History): Iterable<Finding> {
   const groups = groupBy(history.executions, ({ start }) => `${start.id} ${start.step ?? start.work}`);
@@ -45,12 +45,15 @@ function* checkCrashes(history: History, executions: readonly Execution[]): Iter
   const { start, span } = executions.at(-1) as Execution;
   const earlier = executions.slice(0, -1);
   const found = history.stored?.tasks[start.id];
-  if (found === undefined || earlier.length === 0 || !earlier.every((each) => isCutByStop(history, each))) return;
+  const excused = earlier.reduce((sum, each) => sum + crashesExcusedIn(history, each), 0);
+  if (found === undefined || earlier.length === 0 || excused === Infinity) return;
   const task = history.tasks.find(({ work }) => work === start.work);
   if (task === undefined || !hasOnlyOrderlyStops(history, [task.creating.atMs, span[1]])) return;
   const what = `orderly stops count as ${found.interruptions} crashes of ${start.work}`;
   const evidence = executions.flatMap((each) => [each.start, each.abort]);
-  yield found.interruptions === 0 ? held(situation) : broken(situation, what, evidence);
+  if (found.interruptions === 0) yield held(situation);
+  else if (found.interruptions <= excused) yield undecided(situation);
+  else yield broken(situation, what, evidence);
 }
 
 /** A second copy in the same process breaks promise 2. An abandoned task's slot and retry are judged by 1 and 3. */

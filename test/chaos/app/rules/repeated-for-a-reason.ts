@@ -3,7 +3,7 @@ import type { Span } from "../calm.js";
 import { groupBy, repeated } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import { type Execution, type History, indexBy, type Task } from "../history.js";
-import { hasFreeze, hasStoppedInOrder } from "../stops.js";
+import { crashesExcusedBy, hasFreeze } from "../stops.js";
 
 /** So many prompt writes through the root around a handler's end show that its result has arrived there too. */
 const BEATS = { before: 2, after: 3 };
@@ -104,15 +104,14 @@ function* checkStored(history: History, task: Task): Iterable<Finding> {
     creating.atMs - 3 * history.plan.failoverMs,
     found.state === "completed" ? last.span[1] : Infinity,
   ];
-  const suspects = history
+  const excused = history
     .workersIn(life)
-    .filter(
-      (each) => each.id !== last.start.process && (!hasStoppedInOrder(history, each) || hasFreeze(history, life)),
-    );
+    .filter(({ id }) => id !== last.start.process)
+    .reduce((sum, each) => sum + (hasFreeze(history, life) ? Infinity : crashesExcusedBy(history, each)), 0);
   const lastHasEnded = last.end === undefined || last.end.outcome === "aborted" || found.state !== "completed";
   const what = `${work} counts ${found.interruptions} crashes, but its process ${last.start.process} has not ended`;
   if (history.calm.covers([creating.atMs, last.span[1]]) || lastHasEnded) return;
   if (found.interruptions === 0) yield held("a task's count of crashes");
-  else if (suspects.length > 0) yield undecided("a task's count of crashes");
+  else if (found.interruptions <= excused) yield undecided("a task's count of crashes");
   else yield broken("a task's count of crashes", what, evidence);
 }
