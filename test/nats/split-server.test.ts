@@ -5,7 +5,7 @@ import { loggerFrom } from "../../src/base/logging/logger.js";
 import { startNatsCluster } from "../support/nats-cluster.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
-it("moves to another server when it has long reached no root, and rejoins", async () => {
+it.each(["silent", "broken"] as const)("moves to another server when the routes are %s, and rejoins", async (how) => {
   await using postgres = await startPostgres(await findPostgres());
   await using cluster = await startNatsCluster(3);
   const events: unknown[] = [];
@@ -15,7 +15,7 @@ it("moves to another server when it has long reached no root, and rejoins", asyn
   await using replica = await startApp({ ...options, nats: cluster.urls[2], logger });
   await root.store.put("plan", "gold");
 
-  cluster.isolate(2);
+  cluster.isolate(2, how);
   await expect.poll(() => events).toContain("app.rootFound");
   expect((await replica.store.get("plan"))?.value).toBe("gold");
 });
