@@ -15,6 +15,7 @@ import type { Run } from "./run.js";
 import type { Step } from "./step.js";
 import { childUndoError } from "./undo-steps.js";
 import { retryUndo } from "./undo.js";
+import { keepsKeysInChild } from "./unknown-outcome.js";
 
 export interface ChildOrder {
   /** `start` and `resume` create the child if it does not exist; `undo` must not. */
@@ -23,25 +24,29 @@ export interface ChildOrder {
   readonly token: number;
   /** With `resume`: steps with an unknown outcome get new idempotency keys. */
   readonly renewsKeys?: true | undefined;
+  /** Every step whose effect may stand keeps its key, in a resumed child or from a former one. */
+  readonly keepKeys?: boolean;
 }
 
 /** What a parent needs to know of a child that has ended. */
 export type ChildEnd = Pick<RunSummary, "id" | "undo" | "isUndoable" | "hasUnknownOutcome">;
 
-export function childOrderOf({ undone, record: { childToken, renewsKeys, token = 0 } }: Step): ChildOrder {
-  if (undone !== null) return { action: "undo", token };
-  return { action: childToken === undefined ? "start" : "resume", token, renewsKeys };
+export function childOrderOf(step: Step): ChildOrder {
+  const { childToken, renewsKeys, token = 0 } = step.record;
+  if (step.undone !== null) return { action: "undo", token };
+  return { action: childToken === undefined ? "start" : "resume", token, renewsKeys, keepKeys: keepsKeysInChild(step) };
 }
 
 /** Carries out an order once, however often it is applied. Returns whether it changed the child. */
-export function directChild(child: Run, { action, token, renewsKeys }: ChildOrder, by: string): boolean {
+export function directChild(child: Run, { action, token, renewsKeys, keepKeys }: ChildOrder, by: string): boolean {
   if (action === "start" || token <= (child.plan.parentToken ?? 0)) return false;
   child.plan = { ...child.plan, parentToken: token };
   if (action === "undo") {
     const attribution = { by, reason: "its parent run is being undone" };
     if (child.steps.undoStatus === "failed") retryUndo(child, attribution);
     else cancelChild(child, attribution);
-  } else if (child.status === "failed") rerun(child, { plan: child.plan, from: null, downstream: true, renewsKeys });
+  } else if (child.status === "failed")
+    rerun(child, { plan: child.plan, from: null, downstream: true, renewsKeys, keepKeys });
   child.note({ type: action === "undo" ? "undo.ordered" : "run.rerun", by });
   return true;
 }

@@ -13,6 +13,9 @@
  *
  * Format 5 has dates, bytes or bigints, which a reader up to 0.5.0 would take for strings (see `typed-values.ts`). A run
  * gets it with its first such value, and keeps it, because its history does.
+ *
+ * Format 6 differs only in runs: a re-run with `keepKeys` has reset a `workflow` step. A reader up to 0.7.0 would not
+ * pass that option on to the child, whose steps would then repeat their effects.
  */
 import type { StepDefinition, Workflow, WorkflowDefinition } from "./definition.js";
 import { graphOf, type Vertex } from "./graph.js";
@@ -24,7 +27,8 @@ export const FORMAT = 2;
 export const CHILD_UNDO_FORMAT = 3;
 export const HELD_FORMAT = 4;
 export const TYPED_FORMAT = 5;
-export const NEWEST_FORMAT = 5;
+export const KEPT_KEYS_FORMAT = 6;
+export const NEWEST_FORMAT = 6;
 
 const MARKER_PREFIX = "[format ";
 export const markerId = (format: number): string => `${MARKER_PREFIX}${format}]`;
@@ -44,7 +48,9 @@ export function seal<Definition extends WorkflowDefinition>(definition: Definiti
 export function unseal<Definition extends WorkflowDefinition>(stored: Definition): Definition {
   const id = stored.steps[0]?.id ?? "";
   if (!id.startsWith(MARKER_PREFIX)) return stored;
-  if ([FORMAT, CHILD_UNDO_FORMAT, HELD_FORMAT, TYPED_FORMAT].some((format) => id === markerId(format))) {
+  if (
+    [FORMAT, CHILD_UNDO_FORMAT, HELD_FORMAT, TYPED_FORMAT, KEPT_KEYS_FORMAT].some((format) => id === markerId(format))
+  ) {
     const decoded = decodeRecord(stored);
     return { ...decoded, steps: decoded.steps.slice(1) };
   }

@@ -180,6 +180,8 @@ export interface UnknownOutcome {
   readonly childToken?: number;
   /** @internal The tokens of children that cannot be resumed, the latest first. The next child inherits keys from one. */
   readonly formerChildren?: readonly number[];
+  /** @internal The re-run had `keepKeys`, which also applies inside the child that this step resumes or starts next. */
+  readonly keepsKeys?: true;
 }
 
 /** A child run whose undo has failed, and the token of the attempt that created it. */

@@ -135,10 +135,15 @@ test("run retries a failed undo", async () => {
 test("run names the steps that a retry may repeat, beforehand and afterwards", async () => {
   broken.add("flaky");
   const steps = [{ id: "flaky" }, { id: "pay", dependencies: ["flaky"], trigger: "all_done" }] as const;
-  for (const id of ["twice-1", "twice-2"]) await flows.run(steps, { id, tags: [id] }).catch(() => {});
+  for (const id of ["twice-1", "twice-2", "kept-1", "kept-2"])
+    await flows.run(steps, { id, tags: [id] }).catch(() => {});
   expect(await cli("run explain twice-1")).toContain("in a retry, 1 step may take effect twice: pay");
   expect(await cli("run retry twice-1")).toContain("1 step may take effect twice: pay");
   expect(await cli("run retry --all --tag twice-2")).toContain("twice: pay of run twice-2");
+  const kept = "the idempotency key is kept for 1 step: pay";
+  expect(await cli("run explain kept-1")).toContain(`in a retry with --keep-keys, ${kept}`);
+  expect(await cli("run retry kept-1 --keep-keys")).toContain(`kept: 0); ${kept}`);
+  expect(await cli("run retry --all --tag kept-2 --keep-keys")).toContain(`retried; ${kept} of run kept-2`);
 });
 
 test("task and run show what an actor has given up, and retry it only with --force", async () => {

@@ -26,6 +26,7 @@ const HELP = `Lists and controls workflow runs.
   --all                acts on the runs that match the filter, within the limits below
   --step ID            acts on this step of one run; retry and cancel also affect the steps that depend on it
   --force              retries one run although its actor no longer waits for it
+  --keep-keys          retries with the old idempotency key of each step whose effect may stand; explain names them
   --limit N            how many to list. Default: 50
   --reason TEXT        recorded with the action
 
@@ -36,13 +37,13 @@ cancelled with its owner. retry-undo keeps the idempotency key of the failed und
 With --all, one command changes at most 10,000 runs, and stops before --timeout-ms expires. In scripts, check failed and
 hasMore in the JSON output, because the exit code is 0 even if some runs could not be changed or more remain.`;
 const FILTER_OPTIONS = { status: TEXT, name: TEXT, tag: TEXT, "waits-for": TEXT } as const;
-const OPTIONS = { ...VERB_OPTIONS, ...FILTER_OPTIONS, step: TEXT, all: FLAG, force: FLAG } as const;
+const OPTIONS = { ...VERB_OPTIONS, ...FILTER_OPTIONS, step: TEXT, all: FLAG, force: FLAG, "keep-keys": FLAG } as const;
 const FILTER = Object.keys(FILTER_OPTIONS);
 const VERBS = {
   list: { words: [], flags: [...FILTER, "limit"] },
   explain: { words: ["ID"], flags: [] },
   signal: { words: ["ID", "NAME", "[INPUT]"], flags: ["step", "reason"] },
-  retry: { words: ["[ID]"], flags: ["step", "force", "reason"], filter: FILTER },
+  retry: { words: ["[ID]"], flags: ["step", "force", "keep-keys", "reason"], filter: FILTER },
   cancel: { words: ["[ID]"], flags: ["step", "reason"], filter: FILTER, needsFilter: true },
   pause: { words: ["ID"], flags: ["step", "reason"] },
   resume: { words: ["ID"], flags: ["step", "reason"] },
@@ -54,7 +55,7 @@ export async function run(args: readonly string[]): Promise<number> {
   if (flags.help === true) return printHelp(USAGE, HELP);
   const verb = verbOf(VERBS, { flags, words }, USAGE);
   const [, id = "", name = "", input = "null"] = words;
-  const { step, reason, all } = flags;
+  const { step, reason, all, force, "keep-keys": keepKeys } = flags;
   const filter = { status: flags.status, name: flags.name, tag: flags.tag, waitsFor: flags["waits-for"] };
   const output = listOutputOf(flags, USAGE);
   const value = await readJsonInput(input, USAGE);
@@ -65,8 +66,10 @@ export async function run(args: readonly string[]): Promise<number> {
     if (verb === "pause") return printAction(here, flags, "run.hold", { id, step, reason });
     if (verb === "resume") return printAction(here, flags, "run.release", { id, step, reason });
     if (verb === "retry-undo") return printAction(here, flags, "run.retryUndo", { id, reason });
-    if (all === true) return printAction(here, flags, `run.${verb}Many`, { ...filter, reason });
-    if (verb === "retry") return printAction(here, flags, "run.retry", { id, step, reason, force: flags.force });
+    if (verb === "retry" && all === true)
+      return printAction(here, flags, "run.retryMany", { ...filter, reason, keepKeys });
+    if (verb === "retry") return printAction(here, flags, "run.retry", { id, step, reason, force, keepKeys });
+    if (all === true) return printAction(here, flags, "run.cancelMany", { ...filter, reason });
     return printAction(here, flags, "run.cancel", { id, step, reason });
   });
 }

@@ -6,7 +6,7 @@ import type { Workflows } from "../../workflows/api.js";
 import { isGivenUpError } from "../../workflows/held/owners.js";
 import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { param, present } from "./params.js";
-import { twiceWarning } from "./retry-warning.js";
+import { keyNotices } from "./retry-warning.js";
 import { RUN_STATUSES } from "./run-picture.js";
 import { serviceAction, type Source } from "./source.js";
 import { SHOW, unhandledRuns } from "./unhandled-runs.js";
@@ -38,22 +38,28 @@ interface BulkChange {
 export const BULK_RUN_ACTIONS = {
   /** A child run is retried through its parent, unless `parent` asks for the children of one run. */
   "run.retryMany": serviceAction(
-    { ...BULK, ...SHOW },
+    { ...BULK, ...SHOW, keepKeys: param.optional(param.flag) },
     {
       check: (source, { status }) => checkFilter(source, status, ["failed"]),
-      async run(source, { reason, show, ...filter }, by) {
+      async run(source, { reason, show, keepKeys = false, ...filter }, by) {
         const ids = show && (await unhandledRuns(source)).items.map(({ id }) => id);
         const query = { parent: null, ...present({ ...filter, ids }), status: "failed" } as const;
         const twice: string[] = [];
+        const kept: string[] = [];
         const done = await changeAll(source, query, {
           verb: "retried",
           skips: ({ isAwaited }) => isAwaited === false,
           async change(flows, id) {
-            const { mayTakeEffectTwice = [] } = await flows.rerun(id, signedBy(by, reason));
+            const { mayTakeEffectTwice = [], keptKeys = [] } = await flows.rerun(id, {
+              ...signedBy(by, reason),
+              keepKeys,
+            });
             for (const step of mayTakeEffectTwice) twice.push(`${step} of run ${id}`);
+            for (const step of keptKeys) kept.push(`${step} of run ${id}`);
           },
         });
-        return twice.length === 0 ? done : { ...done, effect: `${done.effect}; ${twiceWarning(twice)}` };
+        const notices = keyNotices({ mayTakeEffectTwice: twice, keptKeys: kept });
+        return { ...done, effect: [done.effect, ...notices].join("; ") };
       },
     },
   ),

@@ -5,7 +5,7 @@ import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { RUN_FILTER } from "./bulk-runs.js";
 import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, present, WINDOW } from "./params.js";
-import { retryWarning, twiceWarning } from "./retry-warning.js";
+import { keyNotices, retryWarning } from "./retry-warning.js";
 import { loadPicture, RUN_STATUSES, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
 import { reading, serviceAction, type Source } from "./source.js";
 import { keptUnhandledRuns, RUN_KEPT_MS, SHOW } from "./unhandled-runs.js";
@@ -70,9 +70,9 @@ export const RUN_READINGS = {
     return { ...partOf(picture, wanted), nowMs };
   }),
 
-  /** What an operator should know before `run.retry`, or "". */
+  /** What an operator should know before `run.retry`. */
   runRetry: reading({ id: param.text, step: param.optional(param.text) }, async ({ runs }, { id, step }) => {
-    return { warning: await retryWarning(await runs(), id, step) };
+    return retryWarning(await runs(), id, step);
   }),
 };
 
@@ -87,7 +87,7 @@ function partOf(picture: RunPicture, { step, status, offset, eventOffset, limit 
 }
 
 const TARGET = { id: param.text, step: param.optional(param.text), reason: param.optional(param.text) };
-const RETRY = { ...TARGET, force: param.optional(param.flag) };
+const RETRY = { ...TARGET, force: param.optional(param.flag), keepKeys: param.optional(param.flag) };
 
 type Target = Checked<typeof TARGET>;
 
@@ -110,12 +110,12 @@ export const RUN_ACTIONS = {
 
   "run.retry": serviceAction(RETRY, {
     check: (source, target) => statusOf(source, target),
-    async run({ runs }, { force = false, ...target }, who) {
-      const { reset, kept, mayTakeEffectTwice } = await (
+    async run({ runs }, { force = false, keepKeys = false, ...target }, who) {
+      const { reset, kept, ...keys } = await (
         await runs()
-      ).rerun(target.id, { ...signed(target, "from", who), force });
+      ).rerun(target.id, { ...signed(target, "from", who), force, keepKeys });
       const effect = `${nameOf(target)} runs again (steps reset: ${reset.length}, kept: ${kept.length})`;
-      return { effect: mayTakeEffectTwice === undefined ? effect : `${effect}; ${twiceWarning(mayTakeEffectTwice)}` };
+      return { effect: [effect, ...keyNotices(keys)].join("; ") };
     },
   }),
 

@@ -156,7 +156,7 @@ export async function childCreation(creator: Creator, attempt: Attempt, former: 
   });
   const create = (): Run => {
     const child = created.create();
-    if (former !== null) inheritKeys(child, former);
+    if (former !== null) inheritKeys(child, former, order.keepKeys);
     return child;
   };
   return { ...created, create, apply: (run) => created.apply(run) || direct(run) };

@@ -12,7 +12,7 @@
  * `executor/<type>\n<id>`  it is parked until an orchestrator has this executor
  *
  * Runs in format 2 are indexed under `owned2/` and `due2/`, where releases that cannot run them do not look.
- * Those in formats 3 and 4, which the same releases can run, share `owned3/` and `due3/`. Format 5 has its own.
+ * Formats 3 and 4, which the same releases can run, share `owned3/` and `due3/`. Formats 5 and 6 each have their own.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { NEW_RUN_KEY, WORKFLOWS_PREFIX } from "../../../machines/store/ledger.js";
@@ -30,7 +30,7 @@ const LAYOUT = 1;
 /** The formats of definitions that this release can run. */
 export const FORMATS: readonly number[] = [1, 2];
 /** The formats of runs that have indexes of their own. */
-export const INDEXED_FORMATS: readonly number[] = [1, 2, 3, 5];
+export const INDEXED_FORMATS: readonly number[] = [1, 2, 3, 5, 6];
 
 /** The time under `due/` of a parked run without a timer. Older releases cannot wake such a run, so they see it as due. */
 export const PARKED = 1;

@@ -107,6 +107,18 @@ test("the dialog of a retry names the steps that may take effect twice", async (
   expect(await stage.confirm()).toContain("may take effect twice: pay");
 });
 
+test("the dialog of a retry offers to keep the keys", async () => {
+  const steps = [
+    { id: "missing", signal: "never", timeoutMs: 1 },
+    { id: "pay", dependencies: ["missing"], trigger: "all_done" },
+  ] as const;
+  await expect(flows().run(steps, { id: "half-paid" })).rejects.toThrow("missing");
+  await stage.open("run/half-paid");
+  await press("Retry");
+  await stage.page.locator("dialog input[name=keepKeys]").check();
+  expect(await stage.confirm()).toContain("the idempotency key is kept for 1 step: pay");
+});
+
 test("schedules are listed with their next times, and can be paused, resumed and run", async () => {
   const timetable = schedules(stage.node("shop.orders"), { workflows: flows() });
   await timetable.declare("monthly-billing", { cron: "0 6 1 * *", workflow: [{ id: "pay" }], overlap: "skip" });

@@ -48,8 +48,8 @@ it.each<[string, readonly StepDefinition[]]>([
 });
 
 it("does not load a run of a later format", () => {
-  const plan = planOf([{ id: "[format 6]" }, { id: "a" }]);
-  expect(() => new Run(stored(MIRRORS).run.summary, { plan, steps: [], recalls: [] })).toThrow("format 6");
+  const plan = planOf([{ id: "[format 7]" }, { id: "a" }]);
+  expect(() => new Run(stored(MIRRORS).run.summary, { plan, steps: [], recalls: [] })).toThrow("format 7");
 });
 
 it("keeps the trigger rules of a run that format 1 started, also in a re-run", () => {

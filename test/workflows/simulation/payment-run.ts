@@ -35,6 +35,8 @@ export class PaymentRun {
   readonly #provider: PaymentProvider;
   #isSoldOut = false;
   #isApproved = false;
+  /** The operator re-runs with `keepKeys`. */
+  #keepsKeys = false;
 
   constructor(seed: number) {
     const world = new World({ seed });
@@ -68,7 +70,7 @@ export class PaymentRun {
 
   async #begin(flows: Workflows, round: number): Promise<void> {
     if (round === 0) await flows.start(this.#plan(), { id: ORDER });
-    else await flows.rerun(ORDER);
+    else await flows.rerun(ORDER, { keepKeys: this.#keepsKeys });
     if (this.#isSoldOut || this.#isApproved) return;
     await flows.signal(ORDER, "approval");
     this.#isApproved = true;
@@ -93,6 +95,7 @@ export class PaymentRun {
       ...this.#pick([{}, { retry: { maxAttempts: 2, initialDelayMs: 100 } }]),
       ...this.#pick([{}, { node: "shop" }, { needs: ["bank"] }]),
     };
+    if (this.#world.random() < 0.3) return this.#order(this.#halfPaidChild(charge), []);
     const pay = this.#pick<StepDefinition>([
       { ...charge, input: resultOf("quote", "cents") },
       { ...charge, map: { over: resultOf("quote", "parts") } },
@@ -101,14 +104,30 @@ export class PaymentRun {
       this.#lateChild(charge),
     ]);
     const reversal: StepDefinition = { id: "reverse", dependencies: ["pay"], trigger: "all_failed" };
+    return this.#order(pay, this.#pick([[], [], [reversal]]));
+  }
+
+  #order(pay: StepDefinition, handlers: readonly StepDefinition[]): readonly StepDefinition[] {
     return [
       { id: "quote", ...this.#pick([{}, { undo: "release" }]) },
       pay,
-      ...this.#pick([[], [], [reversal]]),
+      ...handlers,
       { id: "reserve", dependencies: ["pay"] },
       { id: "approve", signal: "approval" },
       { id: "ship", dependencies: ["reserve", "approve"] },
     ];
+  }
+
+  /** A child that pays in parts, which have no undo. If one part fails, only `keepKeys` saves the other from a repeat. */
+  #halfPaidChild(charge: StepDefinition): StepDefinition {
+    this.#keepsKeys = true;
+    const steps: readonly StepDefinition[] = [
+      { id: "quote", ...this.#pick([{}, { undo: "release" }]) },
+      { ...charge, dependencies: ["quote"], map: { over: variable("parts") }, undo: false },
+      { id: "confirm", dependencies: ["pay"], timeoutMs: this.#pick([1_000, ROUND_MS]) },
+    ];
+    const workflow = this.#pick([steps, [{ id: "inner", input: { parts: variable("parts") }, workflow: steps }]]);
+    return { id: "pay", input: resultOf("quote"), timeoutMs: CHILD_MS, workflow, undo: "reverse" };
   }
 
   /** A child that times out during the charge or after it. Either the charge has the undo, or the child as a whole. */

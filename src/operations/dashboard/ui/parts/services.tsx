@@ -179,7 +179,12 @@ export function Actions({
   isAwaited,
   children,
 }: Parent & Pick<Owned, "isAwaited"> & { of: readonly ServiceAction[]; id: string; step?: string }) {
-  const params = (form: FormData) => ({ id, ...(step && { step }), ...(form.has("force") && { force: true }) });
+  const params = (form: FormData) => ({
+    id,
+    ...(step && { step }),
+    ...(form.has("force") && { force: true }),
+    ...(form.has("keepKeys") && { keepKeys: true }),
+  });
   const button = (name: ServiceAction) => {
     const [kind] = name.split(".");
     const [label, meaning] = ACTIONS[name];
@@ -212,7 +217,18 @@ export function Actions({
 
 function RetryWarning({ id, step }: { id: string; step: string | undefined }) {
   const { value } = useReading("runRetry", { id, step }, 10_000);
-  return value?.warning ? <Why state="retrying">{value.warning}</Why> : null;
+  if (!value?.warning) return null;
+  return (
+    <>
+      <Why state="retrying">{value.warning}</Why>
+      {value.withKeptKeys && (
+        <label class="row">
+          <input type="checkbox" name="keepKeys" />
+          Keep the keys of effects that may stand. Then {value.withKeptKeys}
+        </label>
+      )}
+    </>
+  );
 }
 
 /** An explanation. Unlike a `Notice` it is not read aloud whenever it changes, which it does each second. */

@@ -20,11 +20,18 @@ function Bulk({ kind, isRetry, filter }: { kind: "task" | "run"; isRetry: boolea
   if (given.length === 0) return null;
   const name = `${kind}.${isRetry ? "retryMany" : "cancelMany"}` as const;
   const target = `${kind}s with ${given.join(", ")}`;
+  const params = (form: FormData) => ({ ...filter, ...(form.has("keepKeys") && { keepKeys: true }) });
   return (
-    <ActionButton name={name} label={isRetry ? "Retry all" : "Cancel all"} target={target} params={filter}>
+    <ActionButton name={name} label={isRetry ? "Retry all" : "Cancel all"} target={target} params={params}>
       <p>
         {MEANINGS[name]} This includes {kind}s on other pages of the list.
       </p>
+      {name === "run.retryMany" && (
+        <label class="row">
+          <input type="checkbox" name="keepKeys" />
+          Keep the idempotency keys of steps whose effect may stand
+        </label>
+      )}
     </ActionButton>
   );
 }
