@@ -4,7 +4,7 @@ import { createNode, memoryTransport, type NodeOptions } from "../../../../src/i
 import { seededRandom, SimulatedClock } from "../../../../src/testing/index.js";
 import { recorder } from "../../../app/shop.js";
 
-export const TIMEOUT_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 
 export interface Tools {
   readonly at: number;
