@@ -144,9 +144,9 @@ export class HandlerQueue<Entry extends QueuedCall> {
     const isOverdue = nowMs >= entry.deadlineAtMs;
     if (!isOverdue) (this.#wereInTime ??= new Set()).add(name);
     if (!isOverdue && this.#late === null) return;
-    const isLate = isOverdue && this.#wereInTime?.has(name) === true;
     const isAnyWaiting = this.size > 0 && this.freeSlots === 0;
     this.#late ??= new LateSuccesses(this.#core);
+    const isLate = (isOverdue || this.#late.blockedMs > timeoutMs) && this.#wereInTime?.has(name) === true;
     this.#late.add(name, { startedAtMs: startOf(entry), timeoutMs, isLate, busy: this.#busy, isAnyWaiting }, nowMs);
   }
 

@@ -8,6 +8,8 @@ import { noteOverload } from "../core/overload.js";
 import { SlotLimit, type Success } from "./slot-limit.js";
 
 const SPREAD = "spread the calls over more processes, or call less often";
+const LONGER_TIMEOUT = "give them a longer timeoutMs";
+const SET_CONCURRENCY = "set its concurrency to what their bottleneck can serve at once";
 export const RAISE_CONCURRENCY: string = `raise its concurrency, ${SPREAD}`;
 
 /** The suggested number aims at handlers that take this share of their timeout. */
@@ -25,10 +27,16 @@ export function concurrencyOf(core: NodeCore): number {
 }
 
 export class LateSuccesses {
+  /**
+   * How long the latest event-loop iteration with a success went on after it. An answer leaves only when its iteration
+   * ends, so behind handlers that compute it is late even if its own handler was in time.
+   */
+  blockedMs = 0;
   readonly #core: NodeCore;
   readonly #limit = new SlotLimit();
   #advice = RAISE_CONCURRENCY;
   #adviceUntilMs = -Infinity;
+  #isMeasuring = false;
 
   constructor(core: NodeCore) {
     this.#core = core;
@@ -65,13 +73,25 @@ export class LateSuccesses {
     const core = this.#core;
     this.#limit.succeeded(success, nowMs);
     const ranMs = nowMs - success.startedAtMs;
+    if (ranMs > success.timeoutMs || nowMs < this.#adviceUntilMs) this.#measureIteration(nowMs);
+    else this.blockedMs = 0;
     if (ranMs <= success.timeoutMs) return;
     const fewer = Math.ceil((busy * TIMEOUT_SHARE * success.timeoutMs) / ranMs);
     const helpsToLower = core.options.isConcurrencySet && success.isLate && fewer < busy;
-    const first = helpsToLower ? `lower its concurrency to about ${fewer}` : "give them a longer timeoutMs";
+    const otherwise = success.isLate && !core.options.isConcurrencySet ? SET_CONCURRENCY : LONGER_TIMEOUT;
+    const first = helpsToLower ? `lower its concurrency to about ${fewer}` : otherwise;
     this.#advice = `its handlers succeed after their calls have timed out; ${first}, ${SPREAD}`;
     this.#adviceUntilMs = nowMs + ADVICE_TIMEOUTS * ranMs;
     // Under a high concurrency no call waits, so nothing else would warn.
     if (helpsToLower && this.#limit.value < busy) noteOverload(core, { target: core.path, name, remedy: this.#advice });
+  }
+
+  #measureIteration(nowMs: number): void {
+    if (this.#isMeasuring) return;
+    this.#isMeasuring = true;
+    this.#core.options.clock.defer(() => {
+      this.#isMeasuring = false;
+      this.blockedMs = this.#core.now() - nowMs;
+    });
   }
 }

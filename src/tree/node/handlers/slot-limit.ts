@@ -62,8 +62,8 @@ export class SlotLimit {
   /** The slots of handlers that started before the trial. */
   #olderCount = 0;
   #round = new Round(0);
-  /** The mean duration in the first of the late rounds in a row. */
-  #firstLateMs: number | null = null;
+  /** The first of the late rounds in a row. It is kept during the trial. */
+  #firstLate: Round | null = null;
   #silentAtMs = -Infinity;
   #pausedUntilMs = -Infinity;
   #pauseTimeouts = PAUSE_TIMEOUTS;
@@ -83,8 +83,10 @@ export class SlotLimit {
     if (nowMs > this.#silentAtMs) this.#end(nowMs); // SLM5
   }
 
-  succeeded(success: Success, nowMs: number): void {
+  succeeded(given: Success, nowMs: number): void {
     this.expire(nowMs);
+    // Calls that have waited unread behind handlers that compute arrive with only a rest of their timeout.
+    const success = { ...given, timeoutMs: Math.max(given.timeoutMs, this.#firstLate?.timeoutMs ?? 0) };
     this.#silentAtMs = Math.max(this.#silentAtMs, nowMs + SILENCE_TIMEOUTS * success.timeoutMs);
     if (this.#trial === null) this.#watch(success, nowMs);
     else this.#adjust(this.#trial, success, nowMs);
@@ -95,11 +97,11 @@ export class SlotLimit {
     round.add(success, nowMs);
     if (round.count < SAMPLES_MIN || nowMs - round.startedAtMs < round.timeoutMs) return;
     this.#round = new Round(nowMs);
-    const earlierMs = this.#firstLateMs;
+    const earlier = this.#firstLate;
     const isLate = round.lateCount >= LATE_SHARE_MIN * round.count;
-    this.#firstLateMs = isLate ? (earlierMs ?? round.meanMs) : null;
-    if (!isLate || !success.isLate || earlierMs === null || nowMs < this.#pausedUntilMs) return;
-    if (success.isAnyWaiting || round.meanMs >= SLOWDOWN_MIN * earlierMs) this.#begin(round, success.busy, nowMs); // SLM2
+    this.#firstLate = isLate ? (earlier ?? round) : null;
+    if (!isLate || !success.isLate || earlier === null || nowMs < this.#pausedUntilMs) return;
+    if (success.isAnyWaiting || round.meanMs >= SLOWDOWN_MIN * earlier.meanMs) this.#begin(round, success.busy, nowMs); // SLM2
   }
 
   #begin(round: Round, busy: number, nowMs: number): void {
@@ -170,7 +172,7 @@ export class SlotLimit {
     if (this.#trial?.isProven === true) this.#pauseTimeouts = PAUSE_TIMEOUTS;
     this.value = Infinity;
     this.#trial = null;
-    this.#firstLateMs = null;
+    this.#firstLate = null;
     this.#round = new Round(nowMs);
   }
 }

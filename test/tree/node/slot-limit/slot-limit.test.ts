@@ -24,7 +24,7 @@ test("the gauge shows the limit, until the overload is over", async () => {
   expect(await limitOf(node)).toBeLessThan(60);
   await run(10);
   expect(await limitOf(node)).toBe(256);
-  expect(overloadsIn(warnings)).toEqual([expect.not.stringContaining("raise")]);
+  expect(overloadsIn(warnings)).toEqual([expect.stringContaining("set its concurrency")]);
 });
 
 test("a limit follows connections that get three times as slow", async () => {
