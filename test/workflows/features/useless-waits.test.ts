@@ -20,10 +20,10 @@ async function soldOut(steps: readonly StepDefinition[]) {
   flows.register("reserve", vi.fn().mockRejectedValueOnce(new Error("sold out")));
   const id = await flows.start(steps);
   await world.run(2_000);
-  const problems = async () =>
+  const problems = async (word = "undo") =>
     (await world.settle(new Observer(a).read("attention", {})))
       .map(({ text }) => text)
-      .filter((text) => text.includes("undo"));
+      .filter((text) => text.includes(word));
   return { ...stage, id, problems };
 }
 
@@ -57,6 +57,39 @@ it.each<[string, readonly StepDefinition[], readonly string[]]>([
   const { flows, id, problems } = await soldOut(steps);
   expect((await flows.get(id)).status).toBe("running");
   expect(await problems()).toEqual(expected);
+});
+
+const DOOMED = ["1 workflow run can only fail, but waits for a signal"];
+const UNPAID = [{ id: "reserve" }, APPROVAL, SHIP];
+
+it.each<[string, readonly StepDefinition[], readonly string[]]>([
+  ["waits for a signal", UNPAID, DOOMED],
+  [
+    "holds up its parent's handler",
+    [
+      { id: "child", workflow: UNPAID },
+      { id: "echo", dependencies: ["child"], trigger: "one_failed" },
+    ],
+    DOOMED,
+  ],
+  ["waits for a signal in its child", [{ id: "reserve" }, { id: "child", workflow: [APPROVAL] }], DOOMED],
+  ["only sleeps", [{ id: "reserve" }, { id: "wait", sleep: DAY_MS }], []],
+  ["allows that failure", [{ id: "reserve", allowFailure: true }, APPROVAL, SHIP], []],
+  ["is listed as a held-up undo", [PAY, RESERVE, APPROVAL], []],
+])("warns only where a signal is useless: a run with a failed step that %s", async (_what, steps, expected) => {
+  const { flows, id, problems } = await soldOut(steps);
+  expect(await problems("can only fail")).toEqual(expected);
+  expect((await flows.get(id)).status).toBe("running");
+});
+
+it("stops warning once the failed step is retried, and the signal then completes the run", async () => {
+  const { flows, world, id, problems } = await soldOut(UNPAID);
+  expect(await problems("can only fail")).toEqual(DOOMED);
+  await flows.rerun(id);
+  await world.run(30_000);
+  expect(await problems("can only fail")).toEqual([]);
+  await flows.signal(id, "approval");
+  expect((await flows.result(id)).status).toBe("completed");
 });
 
 it.each([APPROVAL, MAPPED])("accepts one late signal, and keeps it for a re-run: %j", async (wait) => {
