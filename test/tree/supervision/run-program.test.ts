@@ -1,9 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { createReadStream } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough, Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { runProgram, type RunProgramOptions } from "../../../src/index.js";
 
@@ -96,6 +98,29 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     await expect(runProgram("sh", sleeping, { onLine: () => Promise.reject(error) })).rejects.toBe(error);
     const input: Readable = new Readable({ read: () => void input.destroy(error) });
     await expect(runProgram("sh", sleeping, { input })).rejects.toBe(error);
+  });
+
+  test("rejects if the input fails before the program has started, or is cut off", async () => {
+    const missing = createReadStream("/no/such/file");
+    await expect(runProgram("cat", [], { input: missing })).rejects.toMatchObject({ code: "ENOENT" });
+    const input = new PassThrough();
+    input.write("half\n");
+    const cutOff = runProgram("cat", [], { input, onLine: () => input.destroy() });
+    await expect(cutOff).rejects.toMatchObject({ code: "ERR_STREAM_PREMATURE_CLOSE" });
+  });
+
+  test("closes the input of a program that cannot start", async () => {
+    const input = new PassThrough();
+    await expect(runProgram("no-such-program", [], { input })).rejects.toThrow("not found in PATH");
+    expect(input.destroyed).toBe(true);
+  });
+
+  test("waits for the promises of onLine, until it is aborted", async () => {
+    const error = new Error("not stored");
+    const onLine = () => sleep(500).then(() => Promise.reject(error));
+    await expect(runProgram("echo", ["result"], { onLine })).rejects.toBe(error);
+    const hanging = { onLine: () => new Promise(() => {}), signal: AbortSignal.timeout(500) };
+    await expect(runProgram("echo", ["result"], hanging)).rejects.toMatchObject({ name: "TimeoutError" });
   });
 
   test.for<object>([{ cwd: 1 }, { input: {} }, { onLine: "x" }, { signal: {} }, { shell: true }])(
