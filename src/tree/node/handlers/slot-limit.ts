@@ -2,8 +2,9 @@
  * Decides how many handlers a node runs at once while they succeed only after their calls have timed out. Such calls
  * wait inside their handlers, for a connection or for the event loop, where none can be skipped.
  *
- * It judges a _round_ of successes at a time. By Little's law, handlers that complete at
- * a given rate take `limit / rate` each, unless they need longer even when they run alone.
+ * It judges a _round_ at a time: several successes, over at least one timeout. A _trial_ lasts from the first limit until
+ * there is none again. A _cut_ lowers the limit so that handlers should take a quarter of the timeout. By Little's law,
+ * handlers that complete at a given rate take `limit / rate` each, unless they need longer even when they run alone.
  *
  * SLM1. Only successes count, so errors and hung handlers set no limit.
  * SLM2. A limit needs two rounds in a row that are nearly all late, and a sign of a queue: the handlers keep getting
