@@ -34,6 +34,15 @@ export function outerCallOf<Entry extends AcceptedCall>(
   return outer;
 }
 
+/** Whether one of the waiting calls belongs to the same fan-out as this one. */
+export function hasSibling({ origin }: Call, waiting: Iterable<AcceptedCall>): boolean {
+  if (origin === null || origin.hops === 0) return false;
+  for (const { call } of waiting) {
+    if (call.origin?.correlationId === origin.correlationId && call.origin.hops === origin.hops) return true;
+  }
+  return false;
+}
+
 /** Call it when a nested call has timed out in the queue of a node whose `concurrency` the user has set. */
 export function warnOfNestedCall(core: NodeCore, name: string): void {
   if (isRepeatedRejection(core, "nested call")) return;
