@@ -57,11 +57,16 @@ it("rejects an invalid blocker at once", () =>
   inVirtualTime(async ({ a }) => {
     await workstreams(a).work({
       a({ blocked }) {
-        expect(() => blocked({ message: "x", severity: "dire" as never })).toThrow(/severity/);
+        try {
+          void blocked({ message: "x", severity: "dire" as never });
+          return "accepted";
+        } catch (error) {
+          return String(error);
+        }
       },
     });
     const group = await workstreams(a).open("g", { streams: [{ id: "a" }] });
-    await group.converge();
+    expect(await group.converge()).toEqual({ a: expect.stringContaining("severity") });
   }));
 
 it("lets the copying of a workspace take longer than timeoutMs", async () => {
