@@ -86,9 +86,10 @@ export class SlotLimit {
 
   succeeded(given: Success, nowMs: number): void {
     this.expire(nowMs);
-    // Calls that have waited unread behind handlers that compute arrive with only a rest of their timeout.
-    const success = { ...given, timeoutMs: Math.max(given.timeoutMs, this.#firstLate?.timeoutMs ?? 0) };
-    this.#silentAtMs = Math.max(this.#silentAtMs, nowMs + SILENCE_TIMEOUTS * success.timeoutMs);
+    // Later calls may have only a rest of their timeout, or one so long that the limit would never end.
+    const success = { ...given, timeoutMs: this.#firstLate?.timeoutMs ?? given.timeoutMs };
+    const earlierMs = this.#trial === null ? this.#silentAtMs : -Infinity;
+    this.#silentAtMs = Math.max(earlierMs, nowMs + SILENCE_TIMEOUTS * success.timeoutMs);
     if (this.#trial === null) this.#watch(success, nowMs);
     else this.#adjust(this.#trial, success, nowMs);
   }

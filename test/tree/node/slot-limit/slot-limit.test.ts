@@ -27,6 +27,14 @@ test("the gauge shows the limit, until the overload is over", async () => {
   expect(overloadsIn(warnings)).toEqual([expect.stringContaining("set its concurrency")]);
 });
 
+test("calls with long timeouts keep no limit beyond the overload", async () => {
+  const { node, run } = await serve({ ...SHARED, length: 12 });
+  await run(11.9);
+  for (let n = 0; n < 100; n++) void node.call("api", "serve", n, { timeoutMs: 3_600_000 });
+  await run(10);
+  expect(await limitOf(node)).toBe(256);
+});
+
 test("a limit follows connections that get three times as slow", async () => {
   const handler = ({ query }: Tools) => query((at) => (at < 10 ? 0.1 : 0.3));
   const { answers } = await serveAll({ ...SHARED, handler, length: 35, rate: () => 80 });
