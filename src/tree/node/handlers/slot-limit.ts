@@ -49,7 +49,7 @@ const AIM_SHARE = 0.25;
 const SLOW_SHARE = 0.45;
 /** Handlers may get this many times as slow as a cut has left them. */
 const CEILING_FACTOR = 1.7;
-const GROWTH = 1.08;
+const LIMIT_GROWTH = 1.08;
 /** A rate that is this many times the full rate, beyond chance, shows a recovery. */
 const RECOVERY_FACTOR = 1.2;
 /** In timeouts: how long a limit lasts without a success, and the pause after a first failed trial. */
@@ -148,7 +148,7 @@ export class SlotLimit {
     const expected = trial.fullRate * (nowMs - round.startedAtMs);
     const hasRecovered = round.count > RECOVERY_FACTOR * expected + Math.sqrt(expected);
     if (hasRecovered) trial.fullRate = round.rateAt(nowMs);
-    this.#change(Math.ceil((hasRecovered ? 2 : GROWTH) * this.value), nowMs);
+    this.#change(Math.ceil((hasRecovered ? 2 : LIMIT_GROWTH) * this.value), nowMs);
   }
 
   #cut(trial: Trial, round: Round, nowMs: number): void {
