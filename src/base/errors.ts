@@ -429,7 +429,7 @@ export class PermissionDeniedError extends FractalTreeError {
     const may = operation === "publish" ? "publish" : "subscribe to";
     super(
       "PERMISSION_DENIED",
-      `the NATS server does not let this user ${may} ${subject}; give the user what natsPermissions() of fractal-tree/nats lists for its path`,
+      `the NATS server does not let this user ${may} ${subject}; give the user what natsPermissions() of fractal-tree/nats lists for its path, or clientPermissions() for a client`,
       { cause },
     );
     this.operation = operation;
