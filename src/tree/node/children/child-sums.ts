@@ -4,7 +4,20 @@
  * A link's _share_ is what it adds to the sums. The link keeps the share that was last counted, so that it can be taken
  * out again after the link has changed.
  */
-import type { ChildLink } from "./child-link.js";
+import type { LinkState } from "../../../../machines/node/link.js";
+
+/** What the sums need of a child's link. */
+interface SummedLink {
+  readonly state: LinkState;
+  readonly report: { readonly nodes: number; readonly available: number } | null;
+  readonly listed: boolean;
+  readonly isOpen: boolean;
+  readonly isAttached: boolean;
+  readonly isLocal: boolean;
+  readonly isRemote: boolean;
+  readonly isAutonomous: boolean;
+  share: Readonly<Sums>;
+}
 
 export interface Sums {
   /** Children with a session. */
@@ -35,7 +48,7 @@ export const NO_SUMS: Readonly<Sums> = Object.freeze({
 /** What a child claims must not make our own report unreadable. */
 export const REPORTED_NODES_MAX: number = 2 ** 31;
 
-export function shareOf(link: ChildLink): Readonly<Sums> {
+export function shareOf(link: SummedLink): Readonly<Sums> {
   const { isOpen, listed, report } = link;
   const hasSubtree = report !== null && (link.state !== "left" || link.isAutonomous);
   return {
@@ -50,7 +63,7 @@ export function shareOf(link: ChildLink): Readonly<Sums> {
 }
 
 /** Replaces the link's share in `sums`. */
-export function replaceShare(sums: Sums, link: ChildLink, share: Readonly<Sums>): void {
+export function replaceShare(sums: Sums, link: SummedLink, share: Readonly<Sums>): void {
   const old = link.share;
   sums.open += share.open - old.open;
   sums.distant += share.distant - old.distant;
