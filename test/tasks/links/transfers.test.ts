@@ -197,3 +197,16 @@ it("shows the progress that a handler reports first thing", async () => {
     await pass(60_000);
   }
 });
+
+it("does not cancel an original as waiting while its copy runs at a site that is offline", async () => {
+  const { office, site, network, run, sleep, pass, cut } = await startShop();
+  await run(site.queue.work({ refund: () => sleep(100_000).then(() => "paid") }));
+  const { id, result } = await run(office.queue.create({ type: "refund", ...AT_SITE, timeoutMs: 600_000 }));
+  await pass(1_000);
+  cut();
+  await pass(60_000);
+  expect(await run(office.queue.cancel(id, { ifState: "waiting" }))).toBe("running");
+  network.heal();
+  await pass(90_000);
+  expect(await run(result)).toBe("paid");
+});
