@@ -18,6 +18,7 @@
  * With `--buffers`, it writes an actor and a run that hold a `Buffer` to test/compat/frozen-buffers/NAME.
  * With `--step-buffers`, it writes a step's task with a `Buffer` in its input to test/compat/frozen-step-buffers/NAME.
  * With `--inherited-keys`, it writes a re-run after a child's timeout to test/compat/frozen-inherited-keys/NAME.
+ * With `--kept-keys`, it writes a re-run with `keepKeys` to test/compat/frozen-kept-keys/NAME.
  * With `--withdrawals`, it writes a task that its step has cancelled to test/compat/frozen-withdrawals/NAME.
  * With `--checkpoints`, it writes checkpoints, a wake and their backup to test/compat/frozen-checkpoints/NAME.
  * With `--marked-values`, it writes checkpoints with `Buffer`s and errors to test/compat/frozen-marked-values/NAME.
@@ -44,6 +45,7 @@ import { HISTORY_FORMATS } from "./stored-history.js";
 import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
 import { QUEUED_RUN_FORMATS } from "./stored-queued-runs.js";
 import { INHERITED_KEY_FORMATS } from "./stored-inherited-keys.js";
+import { KEPT_KEY_FORMATS } from "./stored-kept-keys.js";
 import { LINK_FORMATS } from "./stored-links.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
@@ -74,6 +76,7 @@ const FORMATS = {
   "ignored-events": IGNORED_EVENT_FORMATS,
   "queued-runs": QUEUED_RUN_FORMATS,
   "inherited-keys": INHERITED_KEY_FORMATS,
+  "kept-keys": KEPT_KEY_FORMATS,
   links: LINK_FORMATS,
   records: RECORD_FORMATS,
   recoveries: RECOVERY_FORMATS,

@@ -21,6 +21,7 @@ import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
 import { IGNORED_KEY_FORMATS, INHERITED_KEY_FORMATS } from "./stored-inherited-keys.js";
+import { KEPT_KEY_FORMATS } from "./stored-kept-keys.js";
 import { LINK_FORMATS } from "./stored-links.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
@@ -52,6 +53,7 @@ const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url))
 const FROZEN_BUFFERS = fileURLToPath(new URL("frozen-buffers", import.meta.url));
 const FROZEN_STEP_BUFFERS = fileURLToPath(new URL("frozen-step-buffers", import.meta.url));
 const FROZEN_INHERITED_KEYS = fileURLToPath(new URL("frozen-inherited-keys", import.meta.url));
+const FROZEN_KEPT_KEYS = fileURLToPath(new URL("frozen-kept-keys", import.meta.url));
 const FROZEN_TAKEOVERS = fileURLToPath(new URL("frozen-takeovers", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
 const FROZEN_MARKS = fileURLToPath(new URL("frozen-marked-values", import.meta.url));
@@ -196,6 +198,12 @@ describe.for(Object.entries(BUFFER_FORMATS))("Buffers in %s", ([engine, format])
 describe.for(Object.entries(STEP_BUFFER_FORMATS))("Buffers in a step's task in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_STEP_BUFFERS))("reach the worker from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_STEP_BUFFERS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(KEPT_KEY_FORMATS))("kept keys in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_KEPT_KEYS))("reach the child from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_KEPT_KEYS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 
