@@ -152,3 +152,15 @@ describe("a half-paid child behind an undone step", () => {
     expect([await formatAfter({}), await formatAfter({ keepKeys: true })]).toEqual([2, 6]);
   });
 });
+
+it.each([{}, { keepKeys: true }])("a re-run with %j warns of a failed child that was deleted", async (options) => {
+  const { flows, ended } = await orchestrated();
+  const id = await flows.start([{ id: "payment", workflow: sequential("echo", "bad") }]);
+  await ended(id);
+  const dryRun = { ...options, dryRun: true };
+  expect(await flows.rerun(id, dryRun)).not.toHaveProperty("mayTakeEffectTwice");
+  const child = (await flows.list()).find((run) => run.id !== id);
+  expect.assert(child !== undefined);
+  await flows.delete(child.id);
+  expect(await flows.rerun(id, dryRun)).toMatchObject({ mayTakeEffectTwice: ["payment"] });
+});
