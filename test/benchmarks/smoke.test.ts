@@ -13,8 +13,8 @@ const WITH_OTHER_ROWS: ReadonlySet<string> = new Set(["app", "fanout", "nodes", 
 /** The units of readings that are a ratio within one run. */
 const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);
 
-/** The bytes that an event allocates depend on the code, not on the machine's speed. */
-const ALLOCATION_UNIT = "kB/event";
+/** Allocations, sizes and idle traffic depend on the code, not on the machine's speed. */
+const SIZE_UNITS: ReadonlySet<string> = new Set(["kB/event", "B", "MB/day"]);
 
 /** These limit in absolute terms what no machine's speed changes, such as a pause, a size or the cost of an idle process. */
 const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "distance", "gateway", "live"]);
@@ -22,11 +22,20 @@ const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "dis
 /** A pause that a backoff sets. */
 const ABSOLUTE_CASES = /only child's return to the first answer$/;
 
-function dependsOnMachine({ bench, case: name, goal, unit }: Row): boolean {
+function dependsOnMachine({ bench, case: name, goal, unit }: Pick<Row, "bench" | "case" | "goal" | "unit">): boolean {
   if (ABSOLUTE_CASES.test(name)) return false;
-  if (WITH_ABSOLUTE_GOALS.has(bench) || unit === ALLOCATION_UNIT) return false;
+  if (WITH_ABSOLUTE_GOALS.has(bench) || SIZE_UNITS.has(unit)) return false;
   return goal !== null && goal.startsWith("value") && goal !== "value <= 0" && !RATIO_UNITS.has(unit);
 }
+
+it.each([
+  ["B", false],
+  ["MB/day", false],
+  ["MB/s", true],
+  ["ms", true],
+])("an absolute goal in %s depends on the machine: %s", (unit, expected) => {
+  expect(dependsOnMachine({ bench: "fleet", case: "a sale", goal: "value <= 700", unit })).toBe(expected);
+});
 
 describe("a smoke run", () => {
   it.each([...BENCHES.keys()])("of %s gives a result for each goal and each published figure", async (name) => {
