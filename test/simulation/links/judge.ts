@@ -30,8 +30,12 @@ export function* violationsIn(evidence: Evidence): Iterable<Violation> {
     yield* judgeCompletion(job, original, evidence);
   }
   for (const site of evidence.trails.keys()) {
-    yield* judgeOrder(site, "up", evidence);
-    yield* judgeOrder(site, "down", evidence);
+    for (const route of ["up", "down"] as const) {
+      const line = lineOf(site, route, evidence);
+      yield* judgeOrder(line.filter(({ isUrgent }) => isUrgent));
+      yield* judgeOrder(line.filter(({ isUrgent }) => !isUrgent));
+      yield* judgeLimit(line);
+    }
     yield* judgeQuota(site, evidence);
   }
 }
@@ -97,15 +101,37 @@ function* judgeCompletion(job: Job, original: readonly string[], evidence: Evide
     yield ["completion-shown", `the copy of ${id} was completed, but ${id} has only ${original.join()}`];
 }
 
-/** A task that is withdrawn or retried by hand leaves the line. After a reset the order begins anew. */
-function* judgeOrder(site: Place, route: "up" | "down", evidence: Evidence): Iterable<Violation> {
+/** Returns the jobs under one limit, oldest first. A task that is withdrawn or retried by hand leaves the line. */
+function lineOf(site: Place, route: "up" | "down", evidence: Evidence): readonly Job[] {
   const jobs = evidence.jobs.filter((job) => job.site === site && job.route === route && job.isOrdered);
   const inLine = jobs.filter(({ withdrawal, isRetried }) => withdrawal !== "cancel" && !isRetried);
   const trail = evidence.trails.get(route === "up" ? site : evidence.office) ?? [];
   const created = trail.filter(({ what }) => what === "task.created");
+  return created.flatMap(({ task }) => inLine.find(({ id }) => id === task) ?? []);
+}
+
+/** After a reset, the order and the limit begin again. */
+function runsBeforeReset(job: Job): readonly Run[] {
+  return job.runs.filter(({ resets }) => resets === job.resets);
+}
+
+function* judgeLimit(line: readonly Job[]): Iterable<Violation> {
+  for (const job of line) {
+    const runs = runsBeforeReset(job);
+    const first = runs[0];
+    const last = runs.at(-1);
+    if (first === undefined || last === undefined) continue;
+    const endNumber = last.endNumber ?? last.number;
+    const others = line.filter((other) => other !== job && other.resets === job.resets).flatMap(runsBeforeReset);
+    const overlapping = others.find(({ number }) => number > first.number && number <= endNumber);
+    if (overlapping !== undefined) yield ["within-limit", `${overlapping.copy} has started during ${first.copy}`];
+  }
+}
+
+function* judgeOrder(line: readonly Job[]): Iterable<Violation> {
   let latest: Run | undefined;
-  for (const job of created.flatMap(({ task }) => inLine.find(({ id }) => id === task) ?? [])) {
-    for (const run of job.runs.filter(({ resets }) => resets === job.resets)) {
+  for (const job of line) {
+    for (const run of runsBeforeReset(job)) {
       if (latest?.resets === run.resets && latest.number > run.number)
         yield ["in-order", `${run.copy} has started before the last attempt of ${latest.copy}`];
       latest = run;

@@ -32,6 +32,7 @@ interface Plan {
 const ROUNDS = 60;
 const REST_MS = 400_000;
 const LOOK_MS = 5_000;
+const RELINK_MS = 100;
 const LEFTOVER = /^tasks\.(linked|holds|kept|(withdrawn|copies|held|claims) [^:]*):/;
 
 export function simulateLinks(seed: number): Promise<LinksReport> {
@@ -122,14 +123,22 @@ class LinksRun {
     for (let round = 0; round < ROUNDS; round++) {
       if (dice.chance(0.4)) this.#faults.restartDead();
       if (dice.chance(0.3)) this.#faults.strike(this.#plan.losesData);
-      for (let count = dice.pick([0, 1, 1, 2]); count > 0; count--)
-        this.#workload.add(this.#office, dice.pick(this.#sites));
+      for (let count = dice.pick([0, 1, 1, 2]); count > 0; count--) this.#addJob();
       await clock.advance(dice.durationMs(2_500));
     }
     this.#history.note("the faults end");
     this.#table.isCalm = true;
     await this.#comeToRest();
     if (!this.#history.isBroken) await this.#judge();
+  }
+
+  /** A link that closes returns its originals, and an urgent task must not get their limit. */
+  #addJob(): void {
+    const site = this.#chain.dice.pick(this.#sites);
+    const { isUrgent } = this.#workload.add(this.#office, site);
+    if (!isUrgent) return;
+    this.#history.note(`${site.path} will get a new link`);
+    this.#chain.clock.setTimeout(() => void site.relink(), RELINK_MS);
   }
 
   /** A kill or a cut that waits for a message can still strike now. */

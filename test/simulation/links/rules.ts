@@ -4,8 +4,10 @@ export type LinkRule =
   | "not-lost"
   /** A task has one copy. Only a retry by hand, a wipe or a restore can make another, if no queue keeps the first. */
   | "one-copy"
-  /** Under a limit of 1, a task starts only after the earlier ones have had their last attempt. */
+  /** Under a limit of 1, a task starts only after the earlier ones of its priority have had their last attempt. */
   | "in-order"
+  /** Under a limit of 1, no task starts between another's first attempt and the end of its last. */
+  | "within-limit"
   /** A task that has expired, or was cancelled with `ifState: "waiting"`, has not run. */
   | "never-ran"
   /** A completed copy completes its original, or else leaves an `ft.completedLate`. Nothing else leaves one. */

@@ -12,6 +12,7 @@ export const UNGRANTED = "payroll";
 const ATTEMPTS = 2;
 /** Sites never freeze, so no attempt there takes longer. */
 const RUN_MAX_MS = 3_000;
+const CANCEL_AGAIN_MS = 500;
 
 /** A `direct` task is created and run at head office. A `stray` one has the type of `down`, but needs no single site. */
 export type Route = "up" | "down" | "direct" | "stray" | "ungranted";
@@ -28,6 +29,8 @@ export interface Job {
   /** The site's `resets` when it was created. */
   readonly resets: number;
   readonly isOrdered: boolean;
+  /** Whether it has a higher priority, so that it takes a limit that another task gives up too early. */
+  readonly isUrgent: boolean;
   /** How many of its handler's first runs throw. */
   readonly failures: number;
   readonly runMs: number;
@@ -49,6 +52,8 @@ export interface Run {
   readonly copy: string;
   readonly site: string | null;
   outcome?: "returned" | "threw";
+  /** The `number` of the latest run when this one ended. */
+  endNumber?: number;
 }
 
 const ROUTES = ["up", "up", "up", "up", "up", "down", "down", "down", "down", "down", "direct", "stray"] as const;
@@ -70,11 +75,14 @@ export class Workload {
   isOver = false;
   readonly #chain: Chain;
   readonly #history: History<LinkRule>;
+  /** Whether all linked tasks wait under `limits`, where an urgent task goes first. A plain `limit` ignores priorities. */
+  readonly #hasPriorities: boolean;
   #runs = 0;
 
   constructor(chain: Chain, history: History<LinkRule>) {
     this.#chain = chain;
     this.#history = history;
+    this.#hasPriorities = chain.dice.chance(0.4);
   }
 
   /** Registers the worker of a new process. */
@@ -88,6 +96,7 @@ export class Workload {
       this.#history.note(`${place.path} runs ${copy}`);
       await new Promise<void>((resolve) => void host.clock.setTimeout(resolve, job.runMs));
       run.outcome = isFailing ? "threw" : "returned";
+      run.endNumber = this.#runs;
       this.#history.note(`${place.path} ${run.outcome} for ${job.id}`);
       if (isFailing) throw new Error(`${job.id} has failed`);
       return `result of ${job.id}`;
@@ -97,12 +106,14 @@ export class Workload {
   }
 
   /** Creates a task, and plays its plan in the background. */
-  add(office: Place, site: Place): void {
+  add(office: Place, site: Place): Job {
     const job = this.#draw(office, site);
     this.jobs.set(job.id, job);
-    const { id, route, withdrawal, failures, isOrdered, isRetried } = job;
-    this.#history.note(JSON.stringify({ id, route, site: site.path, withdrawal, failures, isOrdered, isRetried }));
+    const { id, route, withdrawal, failures, isOrdered, isUrgent, isRetried } = job;
+    const plan = { id, route, site: site.path, withdrawal, failures, isOrdered, isUrgent, isRetried };
+    this.#history.note(JSON.stringify(plan));
     void this.#play(job);
+    return job;
   }
 
   #draw(office: Place, site: Place): Job {
@@ -115,7 +126,8 @@ export class Workload {
       site,
       origin: route === "up" || route === "ungranted" ? site : office,
       resets: site.resets,
-      isOrdered: isLinked && dice.chance(0.4),
+      isOrdered: isLinked && (this.#hasPriorities || dice.chance(0.4)),
+      isUrgent: this.#hasPriorities && dice.chance(0.3),
       failures: dice.pick([0, 0, 0, 1, ATTEMPTS, ATTEMPTS + 1]),
       runMs: dice.durationMs(RUN_MAX_MS),
       withdrawal: isLinked ? dice.pick(WITHDRAWALS) : null,
@@ -134,8 +146,8 @@ export class Workload {
     if (withdrawal === "cancel" || withdrawal === "cancelIfWaiting") {
       await this.#chain.sleep(this.#chain.dice.durationMs(10_000));
       if (this.isOver) return;
-      const options = withdrawal === "cancel" ? {} : ({ ifState: "waiting" } as const);
-      await this.#call(`${withdrawal} ${id}`, origin.queue.cancel(id, options));
+      if (withdrawal === "cancel") await this.#call(`cancel ${id}`, origin.queue.cancel(id));
+      else await this.#cancelIfWaiting(job);
     }
     const result = await this.#call(`awaiting ${id}`, origin.queue.result(id));
     if (result !== undefined && result !== `result of ${id}`)
@@ -145,9 +157,19 @@ export class Workload {
     if (!this.isOver) await this.#call(`retrying ${id}`, origin.queue.redrive(id));
   }
 
-  #optionsOf({ id, route, site, isOrdered, withdrawal }: Job): TaskOptions {
+  /** Asks again while the task runs, because an original is back in its queue only briefly between two links. */
+  async #cancelIfWaiting({ id, origin }: Job): Promise<void> {
+    while (!this.isOver) {
+      const state = await this.#call(`cancelIfWaiting ${id}`, origin.queue.cancel(id, { ifState: "waiting" }));
+      if (state !== "running") return;
+      await this.#chain.sleep(CANCEL_AGAIN_MS);
+    }
+  }
+
+  #optionsOf({ id, route, site, isOrdered, isUrgent, withdrawal }: Job): TaskOptions {
     const { dice } = this.#chain;
     const types = { up: UP, direct: UP, down: DOWN, stray: DOWN, ungranted: UNGRANTED };
+    const limit = { key: `${route} ${site.path}`, max: 1 };
     return {
       id,
       type: types[route],
@@ -155,7 +177,8 @@ export class Workload {
       retry: { maxAttempts: ATTEMPTS, initialDelayMs: 500 },
       ...(route === "down" && { needs: { site: site.path }, timeoutMs: RUN_MAX_MS + 500 }),
       ...(route === "stray" && { needs: dice.pick([{}, { site: [site.path, "hq.other"] }]), waitMs: 3_000 }),
-      ...(isOrdered && { limit: { key: `${route} ${site.path}`, max: 1 } }),
+      ...(isOrdered && (this.#hasPriorities ? { limits: [limit] } : { limit })),
+      ...(isUrgent && { priority: 1 }),
       ...(withdrawal === "waitMs" && { waitMs: 1 + dice.durationMs(6_000) }),
     };
   }
