@@ -11,7 +11,7 @@ import { measureStarts, STARTS } from "./starts.js";
 const SAMPLING: Readonly<Record<Length, Sampling>> = {
   smoke: { roundTripMs: 2, samples: 1, steadyCalls: 3 },
   short: { roundTripMs: 50, samples: 5, steadyCalls: 80 },
-  long: { roundTripMs: 50, samples: 9, steadyCalls: 400 },
+  long: { roundTripMs: 50, samples: 25, steadyCalls: 400 },
 };
 
 const PARTS = [...Object.keys(OPERATIONS), ...Object.keys(STARTS), "idle"];
@@ -39,7 +39,7 @@ export const distance: Bench = {
   notes: [
     "A relay adds 50 ms to each round trip to PostgreSQL and to NATS. A figure is a time divided by that delay and rounded, so it includes the processes' own work. The variant NATS also stores in PostgreSQL. The minimum is derived, not measured.",
     "The root, the caller and the worker are three replicas in one process, with default options. The worker makes the calls of own-event and steps, and the caller makes the rest. The rows handler and result count from the call of create, and a task returns its input. The row lock includes the release.",
-    "An operation's figure is the shortest of five samples. A steady row is the median of 80 calls at 20 a second.",
+    "An operation's figure is the shortest of five samples, or of 25 in a long run. A steady row is the median of 80 calls at 20 a second.",
     "A start is one sample on a prepared database, without the loading of modules. For join, another replica is already the root. The application has one workflow and one actor kind, or 21 and 11 if it is large.",
     "Each idle replica has ten workflows and five actor kinds, and ran a workflow 6 s before the 10 s that are measured. The relay adds no delay here.",
   ],

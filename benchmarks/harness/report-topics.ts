@@ -230,7 +230,8 @@ export const TOPICS: readonly Topic[] = [
       },
       {
         name: "distance",
-        method: "A proxy delays PostgreSQL and NATS. Multiply the trips by your round-trip time.",
+        method:
+          "A proxy delays PostgreSQL and NATS. Multiply the trips by your round-trip time. Single calls show their shortest sample, and often take a trip more.",
         figures: [
           ofDistance("Event to another replica", "event", "minimum"),
           ofDistance("Ten workflow steps", "steps", "minimum", "DBOS"),
