@@ -6,8 +6,8 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 
-export const PREVIOUS_VERSION = "0.7.0";
-export const PREVIOUS = "e67a37e7";
+export const PREVIOUS_VERSION = "0.8.0";
+export const PREVIOUS = "cc7d8752";
 
 const SOURCES = ["src", "machines", "package.json", "tsconfig.json"];
 

@@ -40,6 +40,7 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
 it.for([
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
+  ["e67a37e7", "current"],
   ["60b15800", "current"],
   ["d39edd44", "current"],
   ["ca6f2a5a", "current"],

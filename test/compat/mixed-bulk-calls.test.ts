@@ -6,6 +6,8 @@ import { loadRelease, PREVIOUS } from "./releases.js";
 it.for([
   [PREVIOUS, "current"],
   ["current", PREVIOUS],
+  ["e67a37e7", "current"],
+  ["current", "e67a37e7"],
   ["60b15800", "current"],
   ["current", "60b15800"],
   ["d39edd44", "current"],

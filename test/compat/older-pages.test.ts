@@ -17,7 +17,7 @@ const machine = setup({
   states: { idle: { on: { ask: "answering" } }, answering: { invoke: { src: "answer", onDone: "idle" } } },
 });
 
-const PAIRS = [PREVIOUS, "60b15800", "d39edd44", "ca6f2a5a", "14d962d3", "ffb50437", "9c5d8c58"].flatMap(
+const PAIRS = [PREVIOUS, "e67a37e7", "60b15800", "d39edd44", "ca6f2a5a", "14d962d3", "ffb50437", "9c5d8c58"].flatMap(
   (older): [string, string, boolean][] => [
     [older, "current", false],
     [older, "current", true],

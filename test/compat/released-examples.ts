@@ -144,6 +144,10 @@ export const EXAMPLES: Readonly<Record<string, Check>> = {
     expect(output).toContain("Chargers restarted: 0 of 6");
   },
 
+  async "swarm/main"(start) {
+    expect(await start().ended()).toContain("outlived the coordinator: 0.");
+  },
+
   /** It fails by itself if its counts are wrong. */
   async "demo/main"(start) {
     await start().ended();

@@ -13,8 +13,8 @@ import { entryPointsOf, importAll, type Release } from "./entry-points.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** The latest release, 0.7.0. */
-export const PREVIOUS = "e67a37e7";
+/** The latest release, 0.8.0. */
+export const PREVIOUS = "cc7d8752";
 
 /**
  * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it

@@ -29,6 +29,7 @@ it.each([
   [PREVIOUS, "current"],
   ["current", "13405a03"],
   ["current", "ffb50437"],
+  ["current", "e67a37e7"],
   ["current", "60b15800"],
   ["current", "d39edd44"],
   ["current", "ca6f2a5a"],

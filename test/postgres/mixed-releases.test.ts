@@ -60,14 +60,17 @@ describe.each(["PostgreSQL", "the store"])("on %s", (kind) => {
   });
 
   // Release 0.6.0 (60b15800) stores no rank and no ancestry.
-  it.each([PREVIOUS, "60b15800"])("release %s and this one continue each other's queued children", async (name) => {
-    const { start, errors } = await deploy();
-    const older = await start(await loadRelease(name), "older", { runsMax: 1, executors: { a: () => 1 } });
-    const newer = await start(current, "newer", { runsMax: 1, executors: { b: () => 2 } });
-    const order = current.sequential("a", { id: "child", workflow: current.sequential("b", "a") }, "b");
-    const runs = await Promise.all([older, newer, older, newer].map((flows) => flows.run(order)));
-    expect([runs.map(({ output }) => output["b"]), errors]).toEqual([[2, 2, 2, 2], []]);
-  });
+  it.each([PREVIOUS, "e67a37e7", "60b15800"])(
+    "release %s and this one continue each other's queued children",
+    async (name) => {
+      const { start, errors } = await deploy();
+      const older = await start(await loadRelease(name), "older", { runsMax: 1, executors: { a: () => 1 } });
+      const newer = await start(current, "newer", { runsMax: 1, executors: { b: () => 2 } });
+      const order = current.sequential("a", { id: "child", workflow: current.sequential("b", "a") }, "b");
+      const runs = await Promise.all([older, newer, older, newer].map((flows) => flows.run(order)));
+      expect([runs.map(({ output }) => output["b"]), errors]).toEqual([[2, 2, 2, 2], []]);
+    },
+  );
 
   it("release fb408a5 neither takes runs nor finds definitions that it cannot run", async () => {
     const { start, errors } = await deploy();
