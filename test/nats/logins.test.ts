@@ -1,8 +1,10 @@
 /** Wrong credentials and certificates end a first connection with their own name, and a running node names them and recovers. */
+import { once } from "node:events";
 import { rmSync } from "node:fs";
+import { type AddressInfo, createConnection, createServer } from "node:net";
 import { inspect } from "node:util";
 import { credsAuthenticator, nkeyAuthenticator, nkeys } from "@nats-io/transport-node";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { startApp } from "../../src/app.js";
 import { createNode, type Logger } from "../../src/index.js";
 import type { NatsOptions } from "../../src/nats.js";
@@ -176,10 +178,9 @@ describe.each<[string, (own: Authority, other: Authority) => string, RegExp]>([
     const own = await authority();
     await using server = await startNatsServer({ config: faultyConfig(own, await authority()) });
     const tls = { caFile: own.caFile, ...own.issue() };
-    for (let round = 0; round < 10; round++) {
-      const connecting = connect(server.url, { tls, waitOnFirstConnect: true, connectTimeoutMs: 10 * PATIENCE_MS });
-      await expect(connecting).rejects.toThrow(new RegExp(`^TLS with NATS.*(?:${text.source})`));
-    }
+    const options = { tls, waitOnFirstConnect: true, connectTimeoutMs: 10 * PATIENCE_MS, onError() {} };
+    const expected = new RegExp(`^TLS with NATS.*(?:${text.source})`);
+    await Promise.all(Array.from({ length: 10 }, () => expect(connect(server.url, options)).rejects.toThrow(expected)));
   });
 
   it("is named once at a reconnect, until it is replaced", async () => {
@@ -195,6 +196,37 @@ describe.each<[string, (own: Authority, other: Authority) => string, RegExp]>([
     await server.restart({ config });
     await eventually(() => expect(running.node.health).toEqual({ live: true, ready: true, why: "" }));
   });
+});
+
+/** A line to the server that resets its first connection after the client's side of the TLS handshake. */
+async function resettingOnce(port: number) {
+  let resets = 0;
+  const line = createServer((client) => {
+    const server = createConnection(port, "127.0.0.1").on("error", () => {});
+    let flights = 0;
+    server.on("data", (bytes) => client.write(bytes));
+    client.on("error", () => {}).on("close", () => server.destroy());
+    client.on("data", (bytes) => {
+      flights += 1;
+      if (flights === 1 || resets > 0) return void server.write(bytes);
+      resets += 1;
+      client.resetAndDestroy();
+    });
+  });
+  await once(line.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void line.close());
+  return { url: `tls://127.0.0.1:${(line.address() as AddressInfo).port}`, resets: () => resets };
+}
+
+it.each<[string, (nats: NatsOptions) => Promise<unknown>]>([
+  ["waitOnFirstConnect", (nats) => connect(nats.servers, { ...nats, waitOnFirstConnect: true })],
+  ["startApp", async (nats) => (await startApp({ name: "shop", storage: "jetstream", nats, logger: "silent" })).stop()],
+])("%s tries again after a reset during the TLS handshake", async (_, start) => {
+  const own = await authority();
+  await using server = await startNatsServer({ jetstream: true, config: withTls(own.issue(), own) });
+  const line = await resettingOnce(server.port);
+  await start({ servers: line.url, tls: { caFile: own.caFile, ...own.issue() }, onError() {} });
+  expect(line.resets()).toBe(1);
 });
 
 it("a cluster that rejects the client certificate ends the first connection", async () => {
