@@ -1,11 +1,11 @@
 /** The default retention gives way to new runs in a full store. */
 import { randomBytes } from "node:crypto";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, fromWorkflow, type TaskContext } from "../../src/app.js";
+import { actorKind, fromWorkflow, startApp, type TaskContext } from "../../src/app.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import { stores } from "../../src/services.js";
-import { testApp } from "../../src/testing/index.js";
+import { SimulatedClock, testApp } from "../../src/testing/index.js";
 import { sequential, type StepDefinition, workflows, type WorkflowsOptions } from "../../src/workflows.js";
 import { StoreSpace } from "../../src/workflows/state/store-space.js";
 import { heldRunsOf } from "../../src/workflows/workflows.js";
@@ -66,6 +66,67 @@ it("gives way to a checkpoint too", async () => {
   await app.tasks.create({ type: "job", id: "j" });
   await app.pass(10_000);
   expect((await app.tasks.get("j"))?.state).toBe("completed");
+});
+
+describe("while ended runs take half of the store, and a checkpoint finds it full", () => {
+  async function halfFull() {
+    const clock = new SimulatedClock();
+    const settle = async <T>(work: Promise<T>): Promise<T> => {
+      let isDone = false;
+      const settled = work.finally(() => (isDone = true));
+      await clock.runUntil(() => isDone, { withinMs: 120_000 });
+      return await settled;
+    };
+    const executors = { echo: () => randomBytes(30_000).toString("base64") };
+    const scan = async ({ checkpoint, input }: TaskContext): Promise<void> => {
+      for (let page = 0; page < 10; page++) await checkpoint(`page ${page}`, () => randomBytes(100_000));
+      await sleep(clock, input as number);
+    };
+    const parts = { services: { store: { bytesMax: 4_000_000 } } };
+    const options = { name: "shop", storage: "memory", clock, logger: "silent", parts } as const;
+    const app = await settle(startApp({ ...options, tasks: { scan }, workflows: { executors } }));
+    for (let count = 0; count < 60; count++) await settle(app.workflows.run(ECHO));
+    await clock.advance(10_000);
+    const holdSpace = async (forMs: number): Promise<void> => {
+      await settle(app.tasks.create({ type: "scan", input: forMs }));
+      await clock.advance(5_000);
+    };
+    /** Runs a task that needs a quarter of the store. */
+    const scanned = async (limit = {}) => {
+      const beganMs = clock.now();
+      const task = await settle(app.tasks.create({ type: "scan", input: 0, retry: { maxAttempts: 1 }, ...limit }));
+      await settle(task.result);
+      const tookMs = clock.now() - beganMs;
+      return { tookMs, kept: (await settle(app.workflows.list({ limit: 100 }))).length };
+    };
+    return { app, settle, holdSpace, scanned };
+  }
+
+  it("no run is deleted if another task frees the space within 30 s", async () => {
+    const { holdSpace, scanned } = await halfFull();
+    await holdSpace(25_000);
+    expect((await scanned()).kept).toBe(60);
+  });
+
+  it.each([
+    [{}, 30_000],
+    [{ timeoutMs: 60_000 }, 6_000],
+  ])("runs give way to a task with %o after %i ms, if the other task goes on", async (limit, waitMs) => {
+    const { holdSpace, scanned } = await halfFull();
+    await holdSpace(7_200_000);
+    const { tookMs, kept } = await scanned(limit);
+    expect(kept).toBeLessThan(60);
+    expect(tookMs).toBeGreaterThanOrEqual(waitMs);
+    expect(tookMs).toBeLessThan(waitMs + 5_000);
+  });
+
+  it("runs give way at once if no other task has checkpoints", async () => {
+    const { app, settle, scanned } = await halfFull();
+    for (let key = 0; key < 20; key++) await settle(app.store.put(`ballast/${key}`, randomBytes(50_000)));
+    const { tookMs, kept } = await scanned();
+    expect(kept).toBeLessThan(60);
+    expect(tookMs).toBeLessThan(2_000);
+  });
 });
 
 it("counts a run's children, and the parts of a large new run", async () => {

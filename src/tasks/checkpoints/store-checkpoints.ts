@@ -65,10 +65,13 @@ interface Usage {
 /** The store had no space for a checkpoint, whose pieces have been deleted again. It never reaches a handler. */
 export class StoreFullError extends Error {
   readonly readUsage: () => Promise<Usage>;
+  /** Resolves to whether another task has checkpoints, which it frees when it completes. */
+  readonly hasOtherOwners: () => Promise<boolean>;
 
-  constructor(message: string, readUsage: () => Promise<Usage>) {
+  constructor(message: string, readUsage: () => Promise<Usage>, hasOtherOwners: () => Promise<boolean>) {
     super(message);
     this.readUsage = readUsage;
+    this.hasOtherOwners = hasOtherOwners;
   }
 }
 
@@ -98,7 +101,9 @@ export class StoreCheckpoints implements CheckpointStorage {
       if (codeOf(error) !== "REQUEST_REFUSED") throw error;
       await retry(() => this.#delete(pieces));
       if (propertyOf(error, "reason") !== "STORE_FULL") throw invalidCheckpoint(checkpoint.name, textOf(error));
-      throw new StoreFullError(textOf(error), () => retry(() => this.#usage()));
+      const readUsage = (): Promise<Usage> => retry(() => this.#usage());
+      const hasOtherOwners = (): Promise<boolean> => retry(() => this.#hasOwnerBesides(owner));
+      throw new StoreFullError(textOf(error), readUsage, hasOtherOwners);
     }
     const entry = await retry(() => this.#entryAt(headKey));
     const first = headIn(entry);
@@ -141,6 +146,11 @@ export class StoreCheckpoints implements CheckpointStorage {
     const { health } = (await this.#store.read({ type: "store.health" })) as AnswerOf<"store.health">;
     const { bytesMax = Infinity, keysMax = Infinity } = health;
     return { used: health, max: { bytes: CHECKPOINTS_SHARE * bytesMax, keys: CHECKPOINTS_SHARE * keysMax } };
+  }
+
+  async #hasOwnerBesides(owner: CheckpointOwner): Promise<boolean> {
+    const { entries } = await this.#page(OWNERS, null);
+    return entries.some(({ key }) => key !== OWNERS + checkpointPathOf(owner));
   }
 
   /** Does not succeed if the key exists. */
