@@ -9,7 +9,12 @@ const BYTES_PER_SECOND = 32_000;
 const text = (bytes: number): string => "x".repeat(bytes);
 
 /** Head office and a site, which are `delayMs` apart. */
-async function fleet({ delayMs = 20, bytesPerSecond = BYTES_PER_SECOND, options = {} } = {}) {
+async function fleet({
+  delayMs = 20,
+  bytesPerSecond = BYTES_PER_SECOND,
+  options = {},
+  children = [] as { id: string }[],
+} = {}) {
   const world = new SimulatedWorld({ seed: 1, network: { minDelayMs: delayMs, maxDelayMs: delayMs } });
   const lateMs: number[] = [];
   const overloads: string[] = [];
@@ -20,9 +25,11 @@ async function fleet({ delayMs = 20, bytesPerSecond = BYTES_PER_SECOND, options 
   const logger = { debug: ignore, info: ignore, warn, error: ignore };
   const take = ({ dueMs }: { dueMs: number }): void => void lateMs.push(world.clock.now() - dueMs);
   const commands = { take, give: text };
-  const add = (path: string): Node =>
-    world.process(path, (here) => createNode({ path, ...here, logger, commands, requests: commands, ...options }));
-  const hq = add("hq");
+  const add = (path: string, own = {}): Node =>
+    world.process(path, (here) =>
+      createNode({ path, ...here, logger, commands, requests: commands, ...options, ...own }),
+    );
+  const hq = add("hq", { children });
   const site = add("hq.site");
   await world.run(10_000);
   if (bytesPerSecond < Infinity) world.network.throttle(["hq.site"], bytesPerSecond);
@@ -113,4 +120,40 @@ test("replies that keep the link full do not keep calls off it", async () => {
   await world.run(55_000);
   isFetching = false;
   expect(await Promise.all(answers)).not.toContain(null);
+});
+
+describe.each<[string, (hq: Node) => Promise<unknown>]>([
+  ["shutdownTree", (hq) => hq.shutdownTree()],
+  ["terminateChild", (hq) => hq.terminateChild("site")],
+])("%s", (_, stop) => {
+  async function stopAfter(count: number, bytes: number, laterPerSecond = 0) {
+    const { world, hq, site, lateMs, call, repeat } = await fleet({ children: [{ id: "site" }] });
+    const send = (): void => void call("down", bytes, { timeoutMs: 120_000 });
+    for (let sent = 0; sent < count; sent++) {
+      send();
+      await world.run(15);
+    }
+    const [beganMs, takenBefore] = [world.clock.now(), lateMs.length];
+    let tookMs = Infinity;
+    site.onStop("clock", () => void (tookMs = world.clock.now() - beganMs));
+    void stop(hq);
+    repeat(laterPerSecond, 10, send);
+    await world.run(60_000);
+    return { takenBefore, taken: lateMs.length, tookMs };
+  }
+
+  test("lets calls cross first that fit into half of its time", async () => {
+    const { takenBefore, taken } = await stopAfter(200, 900);
+    expect(takenBefore).toBeLessThan(120);
+    expect(taken).toBe(200);
+  });
+
+  test("does not wait for a backlog of half a minute", async () => {
+    expect((await stopAfter(1_000, 1_500)).tookMs).toBeLessThan(2_000);
+  });
+
+  test("does not wait for calls that are made after it", async () => {
+    const { tookMs } = await stopAfter(200, 900);
+    expect((await stopAfter(200, 900, 33)).tookMs).toBeLessThan(tookMs + 500);
+  });
 });
