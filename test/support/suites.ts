@@ -86,7 +86,7 @@ const WITH_PROCESSES = files([
   "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
   "test/app/{children-outage,default-log,folder-restart,singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
-  "test/package/{pino,required-programs,site}.test.ts",
+  "test/package/{gate-summary,pino,required-programs,site}.test.ts",
   "test/private-names/{nats,pg}.test.ts",
   "test/tree/supervision/{executable,interrupted-waits,orphans,program-*,repeated-signals}.test.ts",
   "test/tree/supervision/separate-*.test.ts",
