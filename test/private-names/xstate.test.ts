@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import * as installed from "xstate";
 import type { AnyActor, AnyActorLogic, AnyActorScope, InspectionEvent } from "xstate";
 import * as oldest from "xstate-oldest";
+import { lendParent } from "../../src/tree/statechart/lent-parent.js";
 
 const ignore = (): void => {};
 
@@ -33,6 +34,20 @@ describe.each([
     const target = { send: ignore, _send: deliver } as unknown as AnyActor;
     start(createMachine({ entry: xstate.sendTo(target, { type: "ping" }) }));
     expect(deliver).toHaveBeenCalledWith({ type: "ping" });
+  });
+
+  it("resolves sendParent, also within enqueueActions, to the _parent of the scope's self", () => {
+    const deliver = vi.fn<(event: unknown) => void>();
+    const parent = { send: ignore, _send: deliver } as unknown as AnyActor;
+    const entry = [
+      xstate.sendParent({ type: "direct" }),
+      xstate.enqueueActions(({ enqueue }) => enqueue.sendParent({ type: "enqueued" })),
+    ];
+    const machine = createMachine({ on: { go: { actions: entry } } } as never);
+    const actor = start(machine);
+    lendParent(actor.system, machine, parent);
+    actor.send({ type: "go" });
+    expect(deliver.mock.calls).toEqual([[{ type: "direct" }], [{ type: "enqueued" }]]);
   });
 
   it("reports a microstep with its _transitions through system._sendInspectionEvent", () => {

@@ -1,0 +1,50 @@
+/** Logs the events that a node's machine could not deliver: the first at once, and later ones together, once a minute. */
+import { propertyOf, textOf } from "../../../base/mishaps.js";
+import type { NodeCore } from "../core/core.js";
+
+const INTERVAL_MS = 60_000;
+
+interface Drops {
+  readonly count: number;
+  /** The target, type and reason of the latest. */
+  readonly target: string;
+  readonly type: string;
+  readonly why: string;
+  /** While a tree stops, its nodes often miss each other's last events, which is no reason for a warning. */
+  readonly level: "info" | "warn";
+}
+
+export class DroppedEvents {
+  readonly #core: NodeCore;
+  #unlogged: Drops | null = null;
+  #isQuiet = false;
+
+  constructor(core: NodeCore) {
+    this.#core = core;
+  }
+
+  add(target: string, dropped: readonly { readonly event: unknown }[], why: string): void {
+    const last = dropped.at(-1);
+    if (last === undefined) return;
+    const isEnding = this.#core.isLeaving || this.#core.isOver;
+    const level = isEnding ? (this.#unlogged?.level ?? "info") : "warn";
+    const count = (this.#unlogged?.count ?? 0) + dropped.length;
+    this.#unlogged = { count, target, type: textOf(propertyOf(last.event, "type")), why, level };
+    if (!this.#isQuiet) this.#log();
+  }
+
+  #log(): void {
+    const drops = this.#unlogged;
+    this.#unlogged = null;
+    this.#isQuiet = drops !== null;
+    if (drops === null) return;
+    const { log, path, isOver } = this.#core;
+    const { count, target, type, why, level } = drops;
+    const others = count === 1 ? "" : ` (and ${count - 1} more)`;
+    const fields = { event: "machine.dropped", path, target, type, count };
+    const message = `dropped ${type} for ${target}${others}: ${why}`;
+    if (level === "warn") log.warn(fields, message);
+    else log.info(fields, message);
+    if (!isOver) this.#core.wait(() => this.#log(), INTERVAL_MS);
+  }
+}

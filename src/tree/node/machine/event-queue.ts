@@ -1,0 +1,69 @@
+/** The events that wait for one target node, oldest first. Each target has its own bounds, so an absent one blocks no other. */
+import type { AnyEventObject } from "xstate";
+
+const EVENTS_MAX = 10_000;
+const BYTES_MAX = 16 * 1_024 * 1_024;
+const BATCH_EVENTS_MAX = 256;
+
+export interface QueuedEvent {
+  /** A copy, which later changes of the sender's object do not reach. */
+  readonly event: AnyEventObject;
+  readonly bytes: number;
+  /** When it stops waiting for its target. */
+  readonly untilMs: number;
+  /** It comes from `sendParent`. */
+  readonly isForParent: boolean;
+}
+
+export class EventQueue {
+  readonly path: string;
+  /** False once the target has rejected a list, as 0.8.0 does. */
+  takesLists = true;
+  /** How often in a row the target was away. */
+  misses = 0;
+  readonly #events: QueuedEvent[] = [];
+  #bytes = 0;
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  get size(): number {
+    return this.#events.length;
+  }
+
+  /** Returns false if the queue is full. */
+  add(queued: QueuedEvent): boolean {
+    if (this.#events.length >= EVENTS_MAX || this.#bytes >= BYTES_MAX) return false;
+    this.#events.push(queued);
+    this.#bytes += queued.bytes;
+    return true;
+  }
+
+  /** Returns the oldest events that can travel in one call, at least one. They stay in the queue. */
+  peekBatch(bytesMax: number): readonly QueuedEvent[] {
+    const countMax = this.takesLists ? BATCH_EVENTS_MAX : 1;
+    const batch: QueuedEvent[] = [];
+    let bytes = 0;
+    for (const queued of this.#events) {
+      bytes += queued.bytes;
+      const [first = queued] = batch;
+      const fits = batch.length < countMax && bytes <= bytesMax && queued.isForParent === first.isForParent;
+      if (!fits && batch.length > 0) break;
+      batch.push(queued);
+    }
+    return batch;
+  }
+
+  /** Removes the oldest events, and returns them. */
+  take(count: number): readonly QueuedEvent[] {
+    const taken = this.#events.splice(0, count);
+    for (const { bytes } of taken) this.#bytes -= bytes;
+    return taken;
+  }
+
+  takeExpired(nowMs: number): readonly QueuedEvent[] {
+    const firstValid = this.#events.findIndex(({ untilMs }) => untilMs > nowMs);
+    return this.take(firstValid === -1 ? this.size : firstValid);
+  }
+}

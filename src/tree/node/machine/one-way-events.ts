@@ -1,0 +1,40 @@
+/** The receiving side of `sendToNode` and `sendParent`: gives a machine the events of one call, one after the other. */
+import { textOf } from "../../../base/mishaps.js";
+import type { OneWayAnswer } from "../../protocol/machine-events.js";
+
+const REASON_LENGTH_MAX = 200;
+
+export interface EventReceiver {
+  isRunning(): boolean;
+  /** Processes an event. Returns a promise only if the event is validated first. @throws why it was rejected */
+  take(event: unknown): unknown;
+}
+
+type Answer = OneWayAnswer | undefined;
+type Rejection = readonly [index: number, why: string];
+
+/** Usually the answer is undefined, which costs the node's memory of outcomes next to nothing. */
+export function takeEvents(
+  receiver: EventReceiver,
+  events: readonly unknown[],
+  from = 0,
+  rejected: Rejection[] = [],
+): Answer | Promise<Answer> {
+  for (let index = from; index < events.length; index++) {
+    // An event that crashes the machine must not cost the events behind it.
+    if (!receiver.isRunning()) return { rejected, takenCount: index };
+    try {
+      const taking = receiver.take(events[index]);
+      if (!(taking instanceof Promise)) continue;
+      const taken = taking.catch((error: unknown) => rejected.push(rejectionOf(index, error)));
+      return taken.then(() => takeEvents(receiver, events, index + 1, rejected));
+    } catch (error) {
+      rejected.push(rejectionOf(index, error));
+    }
+  }
+  return rejected.length === 0 ? undefined : { rejected };
+}
+
+function rejectionOf(index: number, error: unknown): Rejection {
+  return [index, textOf(error).slice(0, REASON_LENGTH_MAX).toWellFormed()];
+}

@@ -1,0 +1,152 @@
+/**
+ * Runs the _projections_ of a node's machine: the user's functions `children`, `document`, `reported` and `trouble`, which
+ * say what the node shows to the tree in each snapshot.
+ *
+ * MPR1. They run once for all steps of an event-loop iteration. An equal result changes nothing.
+ * MPR2. One that throws, or returns something invalid, is a trouble of the node. The others go on.
+ * MPR3. The document comes first, so that a new child finds its own.
+ */
+import type { AnyMachineSnapshot } from "xstate";
+import { runDetached } from "../../../base/async-context.js";
+import { InvalidOptionError } from "../../../base/errors.js";
+import { textOf } from "../../../base/mishaps.js";
+import { encodeKept } from "../../protocol/payload.js";
+import type { Node } from "../node.js";
+import type { NodeRuntime } from "../runtime.js";
+import { ListedChildren } from "./listed-children.js";
+import type { ProjectionOptions, ReportingChild } from "./options.js";
+import { ProjectedDocument } from "./projected-document.js";
+import { RestingChildren } from "./resting-children.js";
+
+/** Changes of children within this time cause one run, in milliseconds. */
+const CHILDREN_DELAY_MS = 50;
+
+export interface ProjectionsPort {
+  readonly node: Node;
+  readonly runtime: NodeRuntime;
+  hasEventsFor(path: string): boolean;
+}
+
+export class Projections {
+  readonly #runtime: NodeRuntime;
+  readonly #options: ProjectionOptions;
+  readonly #listed: ListedChildren | null = null;
+  readonly #resting: RestingChildren | null = null;
+  readonly #document: ProjectedDocument | null = null;
+  /** Null while no machine runs. */
+  #snapshot: AnyMachineSnapshot | null = null;
+  #isDue = false;
+  #isWaitingForChildren = false;
+  /** The second argument of `reported`; null after a change. */
+  #children: readonly ReportingChild[] | null = null;
+  #reportedBytes: Uint8Array | null = null;
+  #trouble: string | null = null;
+  /** Why projections have failed, by their names. */
+  #failures: Map<string, string> | null = null;
+
+  constructor({ node, runtime, hasEventsFor }: ProjectionsPort, options: ProjectionOptions) {
+    const schedule = (): void => this.#schedule();
+    this.#runtime = runtime;
+    this.#options = options;
+    if (options.document !== undefined) this.#document = new ProjectedDocument(runtime);
+    if (options.reported !== undefined) node.on("child.reported", () => this.#childrenChanged());
+    node.on("child.changed", () => this.#childrenChanged());
+    if (options.children === undefined) return;
+    this.#listed = new ListedChildren({ runtime, hasEventsFor, schedule });
+    this.#resting = new RestingChildren(runtime.core, schedule);
+    node.on("state.changed", schedule);
+    node.on("supervision.decided", (decision) => {
+      if (this.#listed?.has(decision.id) === true) this.#resting?.decided(decision);
+    });
+  }
+
+  stepped(snapshot: AnyMachineSnapshot): void {
+    this.#snapshot = snapshot;
+    this.#schedule();
+  }
+
+  /** The next machine begins without the children of this one. */
+  crashed(): void {
+    this.#snapshot = null;
+    this.#listed?.clear();
+  }
+
+  /** Whether the listed child with this id waits for its predecessor to end. */
+  isBeingReplaced(id: string): boolean {
+    return this.#listed?.isBeingReplaced(id) === true;
+  }
+
+  /** Runs the projections now, if they are due. */
+  flush(): void {
+    if (!this.#isDue) return;
+    this.#isDue = false;
+    const snapshot = this.#snapshot;
+    if (snapshot === null || this.#runtime.core.isOver) return;
+    const { children, document, reported, trouble } = this.#options;
+    const startsChildren = snapshot.status === "active" && this.#runtime.isRunning;
+    if (document) this.#attempt("document", () => this.#document?.follow(document(snapshot))); // MPR3
+    if (children && startsChildren) this.#attempt("children", () => this.#listed?.follow(children(snapshot)));
+    if (reported) this.#attempt("reported", () => this.#report(reported(snapshot, this.#reportingChildren())));
+    if (trouble) this.#attempt("trouble", () => this.#noteTrouble(trouble(snapshot)));
+    this.#showTroubles();
+  }
+
+  #schedule(): void {
+    if (this.#isDue) return; // MPR1
+    this.#isDue = true;
+    this.#runtime.core.options.clock.defer(() => runDetached(() => this.flush()));
+  }
+
+  #childrenChanged(): void {
+    const { core } = this.#runtime;
+    this.#children = null;
+    if (this.#isWaitingForChildren || core.isOver) return;
+    this.#isWaitingForChildren = true;
+    core.wait(() => {
+      this.#isWaitingForChildren = false;
+      this.#schedule();
+    }, CHILDREN_DELAY_MS);
+  }
+
+  #attempt(name: keyof ProjectionOptions, project: () => void): void {
+    try {
+      project();
+      this.#failures?.delete(name);
+    } catch (thrown) {
+      this.#failures ??= new Map();
+      if (!this.#failures.has(name)) this.#runtime.core.complain(`machineOptions.${name}`, thrown);
+      this.#failures.set(name, `machineOptions.${name} failed: ${textOf(thrown)}`); // MPR2
+    }
+  }
+
+  #reportingChildren(): readonly ReportingChild[] {
+    const { children } = this.#runtime;
+    if (this.#children?.length !== children.size) {
+      this.#children = Array.from(children.all(), ({ id, state, reported }) => ({ id, link: state, reported }));
+    }
+    return this.#children;
+  }
+
+  #report(state: unknown): void {
+    const { core, reporter } = this.#runtime;
+    const bytes = encodeKept(state, "state");
+    if (this.#reportedBytes !== null && Buffer.compare(bytes, this.#reportedBytes) === 0) return;
+    reporter.setReported(core.fitting(bytes));
+    this.#reportedBytes = bytes;
+  }
+
+  /** @throws InvalidOptionError */
+  #noteTrouble(result: unknown): void {
+    const reason = result ?? null;
+    if (reason !== null && typeof reason !== "string")
+      throw new InvalidOptionError("its result", result, "a string or null");
+    this.#trouble = reason;
+  }
+
+  #showTroubles(): void {
+    const own = this.#failures?.has("trouble") === true ? null : this.#trouble;
+    const reasons = [own, ...(this.#failures?.values() ?? []), this.#resting?.trouble].filter(Boolean);
+    if (reasons.length > 0) this.#runtime.needTroubles().set("machine", reasons.join("; "));
+    else this.#runtime.troubles?.set("machine", null);
+  }
+}
