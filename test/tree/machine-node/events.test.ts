@@ -11,7 +11,7 @@ import { listener, numbered, puppet, stage } from "./stage.js";
 async function pair(options: { site?: object; network?: object } = {}) {
   const all = stage(options.network);
   const { heard, machine } = listener();
-  const hq = all.add("hq", { machine: puppet(), children: [{ id: "site" }] });
+  const hq = all.add("hq", { machine: puppet() });
   const site = all.add("hq.site", { machine, ...options.site });
   await all.world.run(5_000);
   const send = async (to: unknown, events: readonly unknown[], forMs = 2_000): Promise<void> => {
@@ -174,12 +174,12 @@ describe("sendParent", () => {
   });
 
   it.each([
-    [[MACHINE_SEND], [hello]],
+    [["hq"], [hello]],
     [[], []],
-  ])("of a confined child with the requests %j delivers %j", async (requests, expected) => {
+  ])("of a confined child that may call %j delivers %j", async (calls, expected) => {
     const { world, add } = stage();
     const { heard, machine } = listener();
-    add("hq", { machine, confine: () => ({ requests }) });
+    add("hq", { machine, confine: () => ({ calls }) });
     add("hq.site", { machine: createMachine({ after: { 1_000: { actions: sendParent(hello) } } }) });
     await world.run(5_000);
     expect(heard).toEqual(expected);
