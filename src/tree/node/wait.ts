@@ -10,6 +10,8 @@ import type { NodeRuntime } from "./runtime.js";
 
 export type { WaitOptions };
 
+const START_WARNING_MS = 3_000;
+
 /** @throws WaitTimeoutError, NodeEndedError, the signal's reason, all by rejection; InvalidOptionError */
 export async function untilState(
   runtime: NodeRuntime,
@@ -39,8 +41,19 @@ export async function untilState(
       emitter.on("node.ended", ({ reason }) => settle(() => reject(new NodeEndedError(path, reason)))),
       signal === undefined ? () => {} : onAbort(signal, abort),
       () => timer !== null && clock.clearTimeout(timer),
+      limitMs === null && runtime.phase === "created" ? warnUnlessStarted(runtime, state) : () => {},
     ];
   });
+}
+
+/** A wait may begin before the start, but without one it would never end. Returns a function that cancels the warning. */
+function warnUnlessStarted(runtime: NodeRuntime, state: CoordinationState): () => void {
+  const { core } = runtime;
+  return core.wait(() => {
+    if (runtime.phase !== "created") return;
+    const message = `until("${state}") waits for a node that was not started; call start() on ${core.path}`;
+    core.log.warn({ event: "node.notStarted", path: core.path }, message);
+  }, START_WARNING_MS);
 }
 
 function timedOut(runtime: NodeRuntime, state: CoordinationState, timeoutMs: number): WaitTimeoutError {

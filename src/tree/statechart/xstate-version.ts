@@ -17,7 +17,7 @@ const verdicts = new WeakMap<object, boolean>();
 
 /** Checks the machine, and the child machines that it names or invokes. @throws InvalidOptionError */
 export function assertSupportedMachine(option: string, machine: unknown): asserts machine is AnyStateMachine {
-  if (!isMachine(machine)) throw new InvalidOptionError(option, machine, RULE);
+  if (!isMachine(machine)) throw new InvalidOptionError(option, machine, RULE, mistakeIn(machine));
   const names = new Map([[machine, "it"]]);
   for (const [each, name] of names) {
     if (!isSupported(each)) throw new InvalidOptionError(option, machine, RULE, `but another XState made ${name}`);
@@ -25,6 +25,17 @@ export function assertSupportedMachine(option: string, machine: unknown): assert
       if (isMachine(logic) && !names.has(logic)) names.set(logic, `its child machine ${source}`);
     }
   }
+}
+
+/** Names what users often give in place of a machine; undefined for anything else. */
+function mistakeIn(given: unknown): string | undefined {
+  const hasMethod = (name: string): boolean => typeof propertyOf(given, name) === "function";
+  if (hasMethod("getSnapshot")) return "got an actor; pass the machine itself, without createActor()";
+  if (hasMethod("createMachine")) return "got the result of setup(); call its createMachine()";
+  if (hasMethod("getInitialSnapshot"))
+    return "got other actor logic, as from fromCallback or fromPromise; wrap it in createMachine({ invoke: { src } })";
+  const isConfig = propertyOf(given, "states") !== undefined && !hasMethod("transition");
+  return isConfig ? "got a machine's configuration; pass it to createMachine()" : undefined;
 }
 
 function childLogicOf({ implementations, root }: AnyStateMachine): [string, unknown][] {

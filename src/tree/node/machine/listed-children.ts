@@ -9,9 +9,10 @@ import { isDeepStrictEqual } from "node:util";
 import { ChildList, type ListEntry } from "../../../../machines/supervision/child-list.js";
 import { InvalidOptionError } from "../../../base/errors.js";
 import { textOf } from "../../../base/mishaps.js";
-import { known, list, record } from "../../../base/option-checks.js";
+import { list, record } from "../../../base/option-checks.js";
 import { assertToken } from "../../protocol/path.js";
 import { untilTrue } from "../ending/shutdown.js";
+import { assertDynamicChild } from "../options/child-options.js";
 import type { NodeRuntime } from "../runtime.js";
 
 const LAST_EVENTS_MS = 1_000;
@@ -121,7 +122,7 @@ function readEntries(result: readonly unknown[]): Entries {
 /** @throws InvalidOptionError, InvalidPathError */
 function checkEntry(given: unknown): ListEntry {
   const entry = record("child", given as ListEntry);
-  known("child", entry, ["id", "args"]);
+  assertDynamicChild(entry);
   assertToken("child.id", entry.id);
   return entry;
 }
