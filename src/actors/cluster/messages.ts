@@ -1,6 +1,7 @@
 /** What callers and hosts of durable actors send each other. Each operation travels as `ft.actor.<kind>.<operation>`. */
 import type { ActorErrorDetails } from "../../base/errors.js";
 import type { Meta } from "../../tree/protocol/messages.js";
+import type { StepsReport } from "../shard/steps/stopwatch.js";
 import type { StreamStart } from "../shard/streams/stream-cursor.js";
 import type { ActorFilter } from "../state/state.js";
 
@@ -64,7 +65,7 @@ export interface RequestItem {
   readonly meta?: Meta | undefined;
 }
 
-export type ItemResult = { readonly value: unknown } | { readonly error: ActorErrorDetails };
+export type ItemResult = ({ readonly value: unknown } | { readonly error: ActorErrorDetails }) & StepsReport;
 
 export interface Query extends ActorFilter, TakesParts {
   readonly after?: string;

@@ -2,7 +2,8 @@
 import { decodePayload } from "../../tree/protocol/payload.js";
 import { bytesOf, encodeView } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
-import { failed, type Result, type SendItem } from "./messages.js";
+import { failed, type Result, type SendItem, type SendRequest } from "./messages.js";
+import { Stopwatch, withStepsMs } from "../shard/steps/stopwatch.js";
 import { mustYield, yielded } from "../../base/time/yielding.js";
 
 /** Returns a promise only if the event has to wait. */
@@ -22,22 +23,25 @@ export function answerItem(
   }
 }
 
-/** Answers the first items. The others are not applied, because the message is full or the actor has ended. */
+/** Answers the first items. The others are not applied, because the message is full, the steps are slow or the actor has ended. */
 export async function answerItems(
   actor: LiveActor,
-  caller: string,
-  items: readonly SendItem[],
+  { caller, items, stepsMaxMs = Infinity }: Pick<SendRequest, "caller" | "items" | "stepsMaxMs">,
   roomBytes: number,
-): Promise<Result[]> {
+): Promise<readonly Result[]> {
   const results: Result[] = [];
+  const stopwatch = new Stopwatch();
   let bytes = 0;
   for (const item of items) {
     if (item.event !== null && mustYield(actor.clock)) await yielded("event");
     if (bytes >= roomBytes || actor.end !== null) break;
+    stopwatch.mark(actor.clock.now());
     const answer = answerItem(actor, caller, item, roomBytes);
     const result = answer instanceof Promise ? await answer : answer;
     bytes += bytesOf(result);
     results.push(result);
+    stopwatch.mark(actor.clock.now());
+    if (stopwatch.stepsMs > stepsMaxMs) break;
   }
-  return results;
+  return withStepsMs(results, stopwatch.stepsMs);
 }

@@ -25,7 +25,8 @@ import {
   type SendRequest,
 } from "./messages.js";
 import { ActorShedder, SKIP_REASON } from "../cluster/calls/actor-shedder.js";
-import { BatchLimit } from "../cluster/calls/batch-limit.js";
+import { BatchLimit, stepsMaxMs } from "../cluster/calls/batch-limit.js";
+import { stepsMsOf } from "../shard/steps/stopwatch.js";
 import { addCallCounts } from "../cluster/calls/call-counts.js";
 import type { TimedCall } from "../../tree/calls/load-shedder.js";
 
@@ -51,8 +52,12 @@ interface Queue extends Address {
   isLocal: boolean;
   /** Set once a call has waited behind another. */
   shedder: ActorShedder | null;
-  readonly batchLimit: BatchLimit;
+  /** Set once a request was answered while further calls waited. */
+  batchLimit: BatchLimit | null;
 }
+
+/** Sends one request. Resolves with null if the actor is not there. */
+type Request = (batch: Pick<SendRequest, "caller" | "items" | "stepsMaxMs">) => Promise<readonly Result[] | null>;
 
 const ITEM_BYTES = 96;
 
@@ -82,7 +87,7 @@ export class LiveCalls {
       turn: 0,
       isLocal: false,
       shedder: null,
-      batchLimit: new BatchLimit(),
+      batchLimit: null,
     };
     if (queue.calls.size >= queueMax)
       throw liveError(call, "ACTOR_OVERLOADED", `${queueMax} calls already wait for it (queueMax); try again later`);
@@ -151,7 +156,7 @@ export class LiveCalls {
     queue.isLocal = actor !== undefined;
     if (actor !== undefined) {
       const route = { path: core.path, boot: core.boot, serial: actor.serial };
-      return await this.#send(queue, route, (items) => answerItems(actor, core.boot, items, roomBytesOf(core)));
+      return await this.#send(queue, route, (batch) => answerItems(actor, batch, roomBytesOf(core)));
     }
     // The root's answer may be older than a call that is made while it is on its way.
     const lastNumber = this.#numbers;
@@ -162,8 +167,8 @@ export class LiveCalls {
       return true;
     }
     const { kind, id } = queue;
-    const request = (items: readonly SendItem[]): Promise<Result[] | null> => {
-      const input: SendRequest = { kind, id, boot: route.boot, serial: route.serial, caller: core.boot, items };
+    const request: Request = ({ caller, items, stepsMaxMs }) => {
+      const input: SendRequest = { kind, id, boot: route.boot, serial: route.serial, caller, items, stepsMaxMs };
       return this.#client.call(route.path, SEND, input, { key: queue.key });
     };
     const send = async (): Promise<boolean> => !isMine() || (await this.#send(queue, route, request, lastNumber));
@@ -173,20 +178,19 @@ export class LiveCalls {
   }
 
   /** Returns false if the actor is not there. */
-  async #send(
-    queue: Queue,
-    route: LiveRoute,
-    request: (items: readonly SendItem[]) => Promise<Result[] | null>,
-    lastNumber = Infinity,
-  ): Promise<boolean> {
+  async #send(queue: Queue, route: LiveRoute, request: Request, lastNumber = Infinity): Promise<boolean> {
     const batch = this.#nextBatch(queue, route, lastNumber);
     if (batch.length === 0) return true;
+    const { core } = this.#client;
+    const { name, timeoutMs } = batch[0] as Pending;
+    const isRepeated = batch.some(({ sentTo }) => sentTo !== null);
     const fresh = batch.filter(({ sentTo, event }) => sentTo === null && event !== null);
     for (const pending of fresh) pending.sentTo = route;
-    const sentAtMs = this.#client.core.now();
+    const items = batch.map(({ number, event, idempotencyKey }) => ({ number, event, idempotencyKey }));
+    const sentAtMs = core.now();
     let results: readonly Result[] | null;
     try {
-      results = await request(batch.map(({ number, event, idempotencyKey }) => ({ number, event, idempotencyKey })));
+      results = await request({ caller: core.boot, items, stepsMaxMs: Math.ceil(stepsMaxMs(timeoutMs)) });
     } catch (error) {
       if (propertyOf(error, "status") === "notStarted") for (const pending of fresh) pending.sentTo = null; // LC3
       throw error;
@@ -194,8 +198,17 @@ export class LiveCalls {
     for (const pending of fresh) pending.sentTo = null;
     for (const [place, result] of (results ?? []).entries()) this.#answered(queue, batch[place] as Pending, result);
     if (results === null) return false;
-    queue.shedder?.answered((batch[0] as Pending).name, sentAtMs);
-    queue.batchLimit.answered(results.length, this.#client.core.now() - sentAtMs, (batch[0] as Pending).timeoutMs);
+    queue.shedder?.answered(name, sentAtMs);
+    if (queue.calls.size === 0 || results.length === 0) return true;
+    const durationMs = core.now() - sentAtMs;
+    queue.batchLimit ??= new BatchLimit();
+    queue.batchLimit.answered({
+      events: results.length,
+      durationMs,
+      stepsMs: stepsMsOf(results),
+      timeoutMs,
+      isRepeated,
+    });
     return true;
   }
 
@@ -210,7 +223,7 @@ export class LiveCalls {
         continue;
       }
       if (batch.length === 0 && skip(queue, pending)) continue;
-      if (batch.length >= queue.batchLimit.eventsMax((batch[0] ?? pending).timeoutMs)) break;
+      if (batch.length >= (queue.batchLimit?.eventsMax((batch[0] ?? pending).timeoutMs) ?? Infinity)) break;
       roomBytes -= ITEM_BYTES + (event?.length ?? 0) + 3 * (idempotencyKey?.length ?? 0);
       batch.push(pending);
     }

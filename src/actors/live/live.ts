@@ -203,7 +203,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
       if (actor === undefined) return null;
       // An event may wait for a restart, which must not hold up the replica's other calls.
       executor.park(invocation.id);
-      return answerItems(actor, request.caller, request.items, roomBytesOf(this.core));
+      return answerItems(actor, request, roomBytesOf(this.core));
     });
     handlers.set(WATCH, (input) => {
       const request = checked(input) as WatchRequest;

@@ -1,6 +1,7 @@
 /** The calls between replicas about live actors, and what they carry. */
 import { ActorError, type ActorErrorCode, type ActorErrorDetails } from "../../base/errors.js";
 import type { LiveRoute } from "../directory/live-protocol.js";
+import type { StepsReport } from "../shard/steps/stopwatch.js";
 import type { DetailQuestion } from "../../tree/node/machine/operations.js";
 import { decodePayload } from "../../tree/protocol/payload.js";
 import { detailsOf } from "../cluster/results.js";
@@ -36,9 +37,11 @@ export interface SendRequest extends Target {
   /** The caller's boot id. */
   readonly caller: string;
   readonly items: readonly SendItem[];
+  /** No further item is applied once the steps have taken this long. A replica of 0.8.0 neither sends nor reads it. */
+  readonly stepsMaxMs?: number | undefined;
 }
 
-export type Result = { readonly view: Uint8Array } | { readonly error: ActorErrorDetails };
+export type Result = ({ readonly view: Uint8Array } | { readonly error: ActorErrorDetails }) & StepsReport;
 
 /** One process of a replica. */
 export interface Peer {

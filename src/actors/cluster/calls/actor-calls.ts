@@ -6,7 +6,8 @@
  * AQ3. An error says `notStarted` only if no attempt can have been committed.
  * AQ4. Waiting calls are bounded, and so are the requests in flight to each shard, and their bytes to each host.
  * AQ5. A call is not repeated because of the size of an answer. Large answers make the next requests shorter.
- * AQ6. Slow steps make the next requests shorter too, so that their calls are answered in time.
+ * AQ6. Slow steps make the next requests shorter too, so that their calls are answered in time. A long round trip or a
+ *      slow commit does not.
  */
 import { shardOf } from "../../../../machines/actors/placement.js";
 import { runDetached } from "../../../base/async-context.js";
@@ -18,6 +19,7 @@ import type { NodeCore } from "../../../tree/node/core/core.js";
 import { decodePayload, encodePayload, payloadBytes } from "../../../tree/protocol/payload.js";
 import { onAbort } from "../../../base/shared-listeners.js";
 import type { Answered } from "../../shard/steps/steps.js";
+import { stepsMsOf, Stopwatch } from "../../shard/steps/stopwatch.js";
 import { CallQueue } from "./call-queue.js";
 import { attemptInParts } from "./large-answers.js";
 import type { ActorOperation, ActorRequest, ItemResult } from "../messages.js";
@@ -120,26 +122,30 @@ export class ActorCalls implements PendingCallPort {
     const open = host?.openShard(shard);
     if (host === null || open === undefined || !this.#tryEnter(this.#windowOf(shard))) return false;
     const { id, key, data, meta } = pending;
+    const stopwatch = new Stopwatch();
     // The shard calls these in the middle of its own work, so they must not give it another call at once.
     const caller: Answered = {
-      resolve: (answer) => this.#sent(shard, pending, queue, answer),
+      resolve: (answer) => this.#sent(shard, pending, queue, answer, stopwatch.stepsMs),
       reject: (error) => void this.#notSent(host, shard, pending, queue, error),
     };
     pending.isInFlight = true;
     try {
-      open.sendFor(caller, id, { event: decodePayload(data, "input"), key: key ?? undefined, meta });
+      open.sendFor(caller, id, { event: decodePayload(data, "input"), key: key ?? undefined, meta, stopwatch });
     } catch (error) {
       caller.reject(error);
     }
     return true;
   }
 
-  #sent(shard: number, pending: PendingCall, queue: CallQueue, answer: unknown): void {
+  #sent(shard: number, pending: PendingCall, queue: CallQueue, answer: unknown, stepsMs: number): void {
     pending.resolve(answer);
     this.#router.succeeded(shard);
     this.#leave(shard);
     if (queue.isEmpty) return void this.#queues.delete(pending.id);
     this.#measure(answer);
+    const { startedAtMs, timeoutMs } = pending;
+    const durationMs = this.core.now() - startedAtMs;
+    queue.answered("send", { events: 1, durationMs, stepsMs, timeoutMs, isRepeated: false }); // AQ6
     void Promise.resolve().then(() => this.#work(pending.id, queue));
   }
 
@@ -184,7 +190,7 @@ export class ActorCalls implements PendingCallPort {
         const pause = attempt && this.#settle(shard, batch, attempt);
         if (attempt !== null && "value" in attempt && !queue.isEmpty) answerBytes = this.#measure(attempt.value.at(-1));
         if (pause !== null) await pause;
-        else if (batch[0] !== undefined) this.#noteAnswer(queue, batch[0], batch.length, sentAtMs);
+        else if (attempt !== null && "value" in attempt) this.#noteAnswer(queue, batch, attempt.value, sentAtMs);
       } catch (error) {
         this.#settleThrown(batch, error);
       }
@@ -193,9 +199,13 @@ export class ActorCalls implements PendingCallPort {
     this.#queues.delete(id);
   }
 
-  #noteAnswer(queue: CallQueue, first: PendingCall, calls: number, sentAtMs: number): void {
-    queue.shedder?.answered(first.name, sentAtMs);
-    if (!queue.isEmpty) queue.answered(first, calls, this.core.now() - sentAtMs); // AQ6
+  #noteAnswer(queue: CallQueue, batch: readonly PendingCall[], results: readonly ItemResult[], sentAtMs: number): void {
+    const { operation, timeoutMs, mayHaveBegun: isRepeated } = batch[0] as PendingCall;
+    queue.shedder?.answered(operation, sentAtMs);
+    if (queue.isEmpty) return;
+    const durationMs = this.core.now() - sentAtMs;
+    const stepsMs = stepsMsOf(results);
+    queue.answered(operation, { events: batch.length, durationMs, stepsMs, timeoutMs, isRepeated }); // AQ6
   }
 
   /** Rejects the first calls while they cannot be answered in time, and another call can be sent instead. */

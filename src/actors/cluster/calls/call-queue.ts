@@ -3,8 +3,9 @@
  * the queue, and because most queues hold one call, for which a set costs several times as much.
  */
 import { LinkedList } from "../../../../machines/state/linked-list.js";
+import type { ActorOperation } from "../messages.js";
 import type { ActorShedder } from "./actor-shedder.js";
-import { BatchLimit } from "./batch-limit.js";
+import { type AnsweredRequest, BatchLimit } from "./batch-limit.js";
 import type { PendingCall } from "./pending-call.js";
 
 const BATCH_BYTES_MAX = 32_768;
@@ -14,12 +15,15 @@ const ITEM_BYTES = 32;
 export class CallQueue extends LinkedList<PendingCall> {
   /** Set once a call has waited, behind another or for its shard. */
   shedder: ActorShedder | null = null;
-  #batchLimit: BatchLimit | null = null;
+  /** By operation, so that a quick read between slow events changes nothing for them. */
+  #batchLimits: Map<ActorOperation, BatchLimit> | null = null;
 
-  /** Notes how long a request took, whose first call is given. Call it while further calls wait. */
-  answered(first: PendingCall, calls: number, durationMs: number): void {
-    this.#batchLimit ??= new BatchLimit();
-    this.#batchLimit.answered(calls, durationMs, first.timeoutMs);
+  /** Notes how long a request took. Call it while further calls wait. */
+  answered(operation: ActorOperation, request: AnsweredRequest): void {
+    this.#batchLimits ??= new Map();
+    const limit = this.#batchLimits.get(limitedAs(operation)) ?? new BatchLimit();
+    this.#batchLimits.set(limitedAs(operation), limit);
+    limit.answered(request);
   }
 
   rejectAll(error: unknown): void {
@@ -33,7 +37,8 @@ export class CallQueue extends LinkedList<PendingCall> {
     const batch = [first];
     if (first.next === null) return batch;
     const bytesMax = Math.min(BATCH_BYTES_MAX, messageBytes / 2);
-    const callsMax = Math.min(batchMax, this.#batchLimit?.eventsMax(first.timeoutMs) ?? Infinity);
+    const limit = this.#batchLimits?.get(limitedAs(first.operation));
+    const callsMax = Math.min(batchMax, limit?.eventsMax(first.timeoutMs) ?? Infinity);
     let bytes = bytesOf(first);
     for (
       let pending: PendingCall | null = first.next;
@@ -46,6 +51,11 @@ export class CallQueue extends LinkedList<PendingCall> {
     }
     return batch;
   }
+}
+
+/** An event takes the same step with and without the option `create`. */
+function limitedAs(operation: ActorOperation): ActorOperation {
+  return operation === "createAndSend" ? "send" : operation;
 }
 
 function bytesOf({ data, key, meta }: PendingCall): number {

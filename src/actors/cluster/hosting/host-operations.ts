@@ -14,6 +14,7 @@ import type { ActorKind } from "../../kind/actor-kind.js";
 import type { MessageBatch } from "../../shard/ports.js";
 import type { Shard } from "../../shard/shard.js";
 import type { SentEvent } from "../../shard/steps/steps.js";
+import { Stopwatch, withStepsMs } from "../../shard/steps/stopwatch.js";
 import { isKnownFilter } from "../../state/filter.js";
 import { isStorableName } from "../../state/names.js";
 import type { KindStore } from "../../state/state.js";
@@ -125,15 +126,19 @@ export class HostOperations implements LocalHost {
   #apply(operation: ActorOperation, { id, items }: ActorRequest): Promise<Reply<readonly ItemResult[]>> {
     if (!isStorableName(id) || !isList(items) || !items.every(isItem)) throw malformed(operation);
     const number = shardOf(id, this.#store.shards);
+    const stopwatch = new Stopwatch();
     // Each item is an event, an input or an option.
     const calls = items.map(({ data, key, meta }) => ({
       event: decodePayload(data, "input"),
       key: key ?? undefined,
       meta,
+      stopwatch,
     }));
     const open = this.openShard(number);
-    if (open) return this.#resultsOf(number, start(open, operation, id, calls)).then((value) => ({ value }));
-    return this.#inShard(number, ({ shard }) => this.#resultsOf(number, start(shard, operation, id, calls)));
+    const resultsIn = (shard: Shard): Promise<readonly ItemResult[]> =>
+      this.#resultsOf(number, start(shard, operation, id, calls));
+    if (open) return resultsIn(open).then((results) => ({ value: withStepsMs(results, stopwatch.stepsMs) }));
+    return this.#inShard(number, async ({ shard }) => withStepsMs(await resultsIn(shard), stopwatch.stepsMs));
   }
 
   #resultsOf(shard: number, answers: readonly Promise<unknown>[]): Promise<readonly ItemResult[]> {

@@ -38,6 +38,7 @@ import {
   type Step,
   type StepOwner,
 } from "../steps/steps.js";
+import type { Stopwatch } from "../steps/stopwatch.js";
 import { viewOf } from "../views.js";
 import { WallAlarm } from "./wall-alarm.js";
 import { warnOfUnknownChild } from "./unknown-children.js";
@@ -176,6 +177,10 @@ export class Resident implements StepOwner, Callee {
         `the machine has sent itself over ${INBOX_SIZE_MAX} events that still wait; check it for a loop`,
       );
     }
+    // The steps of other callers delay this request as its own do, so all callers together keep to one share of the timeout.
+    const isBehindOthers =
+      this.#isYielding && this.#inbox.size > 0 && stopwatchOf(this.#inbox.first) !== own?.stopwatch;
+    if (isBehindOthers) own?.stopwatch?.mark(this.#context.clock.now());
     this.#enqueue(input);
     this.drain();
   }
@@ -251,8 +256,11 @@ export class Resident implements StepOwner, Callee {
     }
     const emitted: AnyEventObject[] = [];
     const { tracing, clock } = this.#context;
+    const stopwatch = effects.length > 0 ? stopwatchOf(step.input) : undefined;
+    const beganMs = stopwatch === undefined ? 0 : clock.now();
     if (tracing === undefined || cause === undefined || current === null) this.#runAll(effects, emitted, null);
     else tracing.step(current, cause, clock.wallNow(), (meta) => this.#runAll(effects, emitted, meta));
+    stopwatch?.addActions(clock.now() - beganMs);
     if (record !== undefined) this.#invocations?.follow(record);
     const isNews = cause !== undefined || record === null || wasPaused !== Boolean(current?.pause);
     if (isNews) this.#port.publish(this.id, current, emitted);
@@ -385,8 +393,11 @@ export class Resident implements StepOwner, Callee {
   }
 
   #take(input: Input, own: Call | undefined): void {
+    const stopwatch = stopwatchOf(input);
+    stopwatch?.mark(this.#context.clock.now());
     if (input === own) this.replay(input);
     else runDetached(() => this.replay(input));
+    stopwatch?.mark(this.#context.clock.now());
   }
 
   /** Adds a step at once, and only if the record changes. */
@@ -560,6 +571,10 @@ export class Resident implements StepOwner, Callee {
       "an action failed after its step was committed",
     );
   }
+}
+
+function stopwatchOf(input: Input | undefined): Stopwatch | undefined {
+  return isCall(input) ? input.stopwatch : undefined;
 }
 
 function resultIn(input: Input | undefined): HandoffResult | undefined {

@@ -14,6 +14,7 @@ import type { Validated } from "../checks.js";
 import type { HandoffResult } from "../handoffs/handoff-port.js";
 import type { CheckedMessage, EncodedMessage, Undeliverable } from "../messages/messages.js";
 import type { ActorRecord } from "./record.js";
+import type { Stopwatch } from "./stopwatch.js";
 import type { Content } from "../views.js";
 
 export interface SentEvent {
@@ -25,6 +26,8 @@ export interface SentEvent {
   readonly filter?: ActorFilter | undefined;
   /** The option `create` of `send`. */
   readonly create?: Creation | undefined;
+  /** Shared by the events of one request. */
+  readonly stopwatch?: Stopwatch | undefined;
 }
 
 export type CallType = "create" | "import" | "send" | "get" | "explain" | "resume" | "delete";
@@ -52,6 +55,7 @@ export class Call {
   readonly meta: Meta | undefined;
   readonly filter: ActorFilter | undefined;
   readonly create: Creation | undefined;
+  readonly stopwatch: Stopwatch | undefined;
   /** It is applied only if this call has not failed. */
   readonly after: Call | undefined;
   /** An asynchronous schema has not answered yet. */
@@ -63,13 +67,19 @@ export class Call {
   /** Null once it has its outcome. */
   #caller: Answered | null;
 
-  constructor(type: CallType, { event, key, meta, filter, create }: SentEvent, caller: Answered, after?: Call) {
+  constructor(
+    type: CallType,
+    { event, key, meta, filter, create, stopwatch }: SentEvent,
+    caller: Answered,
+    after?: Call,
+  ) {
     this.type = type;
     this.argument = event;
     this.key = key;
     this.meta = meta;
     this.filter = filter;
     this.create = create;
+    this.stopwatch = stopwatch;
     this.after = after;
     this.#caller = caller;
   }
