@@ -44,6 +44,17 @@ test.for([
   expect(running.most).toBeLessThanOrEqual(256 * paths.length);
 });
 
+test.for([
+  ["shop.a", "shop.b", "shop.a"],
+  ["shop.a", "shop.b", "shop.a", "shop.b", "shop.a"],
+  ["shop.a", "shop.pool", "shop.a"],
+  ["shop.pool", "shop.a", "shop.pool"],
+])("a burst beyond queueMax along %j is answered", async (paths) => {
+  const { completedOf, running, warnings } = await startShop();
+  expect([await completedOf(1_600, paths), warnings]).toEqual([1_600, []]);
+  expect(running.most).toBeLessThanOrEqual(256 * paths.length);
+});
+
 test("the calls of one fan-out wait for slots", async () => {
   const { world, shop, running } = await startShop();
   await world.settle(shop.call("shop.a", "fanOut", 600));

@@ -240,7 +240,7 @@ export class Balancer implements PoolEntrance, AttemptPort, DeadlinesPort {
     const { content } = entry.call;
     const candidates = content.name === POOL_READY ? NOBODY : (members?.candidates(entry.refusers) ?? NOBODY);
     if (members === null || candidates.length === 0) return this.#answerItself(entry);
-    const member = members.choose(candidates, content);
+    const member = members.choose(candidates, entry.call);
     if (member === undefined) return false;
     if (entry.waited !== undefined) {
       if (this.#skip(entry, candidates)) return true;

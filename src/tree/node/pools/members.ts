@@ -11,13 +11,14 @@
 import { leastLoaded, ownerOf } from "../../../../machines/pools/choice.js";
 import { isOverloaded, isToSpare } from "../../../../machines/pools/sparing.js";
 import type { Outcome } from "../../calls/call.js";
-import type { CallContent } from "../../calls/call-entry.js";
+import type { OutgoingCall } from "../../calls/call-entry.js";
 import { senderId, upSubject } from "../../protocol/subjects.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
 import { KEY_HEADER, type ResolvedPoolOptions } from "../options/pool-options.js";
 import { isMembersFault, isTimeout, Member } from "./member.js";
+import { mayStarveAt, outerMember } from "./outer-member.js";
 import type { PoolMember } from "./pool-status.js";
 
 export interface MembersPort {
@@ -97,13 +98,16 @@ export class Members {
   }
 
   /** Undefined while all candidates have as many calls as they may have. */
-  choose(candidates: readonly Member[], { meta, urgent }: CallContent): Member | undefined {
+  choose(candidates: readonly Member[], call: OutgoingCall): Member | undefined {
+    const { meta, urgent } = call.content;
     const key = meta?.[KEY_HEADER];
     if (key !== undefined) return ownerOf(candidates, key);
     const place = leastLoaded(candidates, this.#turn, urgent ? Infinity : this.#options.callsPerMemberMax);
     if (place === -1) return undefined;
     this.#turn = place + 1;
-    return candidates[place];
+    const member = candidates[place] as Member;
+    if (!mayStarveAt(member, call)) return member;
+    return outerMember(candidates, call, this.#options.callsPerMemberMax) ?? member;
   }
 
   /** Notes how a call ended that a member was given. */
