@@ -25,7 +25,7 @@ import {
   type SendRequest,
 } from "./messages.js";
 import { ActorShedder, SKIP_REASON } from "../cluster/calls/actor-shedder.js";
-import { BatchLimit, stepsMaxMs } from "../cluster/calls/batch-limit.js";
+import { BatchLimit, stepsMaxMsFor } from "../cluster/calls/batch-limit.js";
 import { stepsMsOf } from "../shard/steps/stopwatch.js";
 import { addCallCounts } from "../cluster/calls/call-counts.js";
 import type { TimedCall } from "../../tree/calls/load-shedder.js";
@@ -190,7 +190,7 @@ export class LiveCalls {
     const sentAtMs = core.now();
     let results: readonly Result[] | null;
     try {
-      results = await request({ caller: core.boot, items, stepsMaxMs: Math.ceil(stepsMaxMs(timeoutMs)) });
+      results = await request({ caller: core.boot, items, stepsMaxMs: Math.ceil(stepsMaxMsFor(timeoutMs)) });
     } catch (error) {
       if (propertyOf(error, "status") === "notStarted") for (const pending of fresh) pending.sentTo = null; // LC3
       throw error;

@@ -50,8 +50,8 @@ async function hotActor(sort: string, { stepMs = 0, actionMs = 0 }: Costs = {}) 
   const machine = createMachine({ on: { add: { actions: [step, () => compute(actionMs)] } } });
   const validate = (): Promise<{ value: typeof ADD }> => work(clock, stepMs).then(() => ({ value: ADD }));
   const events = { "~standard": { version: 1, vendor: "test", validate } } as const;
-  const count = createMachine({ on: { add: { actions: () => load.applied++ } } });
-  const [durable, live] = [actorKind("durable", machine), liveKind("live", count, stepMs > 0 ? { events } : {})];
+  const counter = createMachine({ on: { add: { actions: () => load.applied++ } } });
+  const [durable, live] = [actorKind("durable", machine), liveKind("live", counter, stepMs > 0 ? { events } : {})];
   const host = cluster.world.process("a", (here) =>
     createNode({ path: "shop.a", ...here, clock: { ...here.clock, now } }),
   );

@@ -26,8 +26,8 @@ async function startShop(paths: readonly string[], root: Partial<NodeOptions> = 
         await Promise.all(calls).finally(() => count.now--);
         return null;
       },
-      fanOut: async ([count, first, ...rest]: [number, string, ...string[]], context) =>
-        (await Promise.all(range(count).map(() => context.call(first, "go", rest)))).length,
+      fanOut: async ([size, first, ...rest]: [number, string, ...string[]], context) =>
+        (await Promise.all(range(size).map(() => context.call(first, "go", rest)))).length,
     };
   };
   const shop = world.node({ path: "shop", children: [pool("pool")], ...root });

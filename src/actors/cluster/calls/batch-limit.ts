@@ -19,7 +19,7 @@ export interface AnsweredRequest {
 }
 
 /** How long the steps of a request may take whose first event has this timeout. */
-export function stepsMaxMs(timeoutMs: number): number {
+export function stepsMaxMsFor(timeoutMs: number): number {
   return TIMEOUT_SHARE * timeoutMs;
 }
 
@@ -35,6 +35,6 @@ export class BatchLimit {
   /** How many events a request may have whose first has this timeout. */
   eventsMax(timeoutMs: number): number {
     if (this.#perEventMs === 0) return this.#trial.eventsMax;
-    return Math.min(this.#trial.eventsMax, 1 + Math.floor(stepsMaxMs(timeoutMs) / this.#perEventMs));
+    return Math.min(this.#trial.eventsMax, 1 + Math.floor(stepsMaxMsFor(timeoutMs) / this.#perEventMs));
   }
 }
