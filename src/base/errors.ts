@@ -944,20 +944,24 @@ export class ActorTestError extends FractalTreeError {
   }
 }
 
-/** A path of `nodePaths` has failed: the node differs from the model, or a check has thrown. */
+/** A path of `testNode` or `nodePaths` has failed: the node differs from the model, or a check has thrown. */
 export class NodeTestError extends FractalTreeError {
   override readonly name = "NodeTestError";
   declare readonly code: "NODE_TEST_FAILED";
   /** The node's path in the tree. */
   readonly node: string;
-  /** The steps up to the failure, each with the state that the model expects. */
+  /** The steps up to the failure, each with the state that the model expects or the machine has entered. */
   readonly path: readonly string[];
   readonly reason: string;
+  /** The `seed` of `testNode`. */
+  declare readonly seed?: number;
 
-  constructor(details: Pick<NodeTestError, "node" | "path" | "reason">, options?: ErrorOptions) {
-    const { node, path, reason } = details;
+  constructor(details: Pick<NodeTestError, "node" | "path" | "reason" | "seed">, options?: ErrorOptions) {
+    const { node, path, reason, seed } = details;
+    const withSeed = seed === undefined ? "" : ` (seed ${seed})`;
     const steps = path.map((step, place) => `  ${place + 1}. ${step}\n`).join("");
-    super("NODE_TEST_FAILED", `node ${node} fails on this path:\n${steps}${reason}`, options);
+    super("NODE_TEST_FAILED", `node ${node} fails on this path${withSeed}:\n${steps}${reason}`, options);
+    if (seed !== undefined) this.seed = seed;
     this.node = node;
     this.path = path;
     this.reason = reason;

@@ -2,6 +2,8 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 
 export interface UserCodeObserver {
+  /** The test repeats a path that has failed, so its nodes log nothing. */
+  readonly isReplay?: boolean;
   /** User code has returned a promise, and may still fail. */
   started(work: Promise<unknown>): void;
   /** User code has thrown an error that is only logged. */

@@ -10,9 +10,14 @@ const PENDING_WAIT_MS = 250;
 export class UserCodeFailure extends Error {}
 
 export class UserErrors implements UserCodeObserver {
+  readonly isReplay: boolean;
   #first: UserCodeFailure | null = null;
   #pending = 0;
   #isExcused: (thrown: unknown) => boolean = () => false;
+
+  constructor({ isReplay = false } = {}) {
+    this.isReplay = isReplay;
+  }
 
   /** Whether a promise of user code has not settled yet. */
   get hasPending(): boolean {

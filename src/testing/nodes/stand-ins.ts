@@ -11,11 +11,13 @@ type Served = NonNullable<NodeTestOptions["standIns"]>[string];
 
 export class NodeStandIns {
   readonly #tested: NodeCore;
+  readonly #extendEach: ((standIn: Node) => void) | undefined;
   readonly #byPath = new Map<string, Served>();
 
   /** @throws InvalidOptionError */
-  constructor(tested: NodeCore, { standIns = {} }: NodeTestOptions) {
+  constructor(tested: NodeCore, { standIns = {} }: NodeTestOptions, extendEach?: (standIn: Node) => void) {
     this.#tested = tested;
+    this.#extendEach = extendEach;
     const ids = tested.options.children.map(({ id }) => id);
     for (const [key, served] of Object.entries(standIns)) {
       if (ids.includes(key)) this.#byPath.set(`${tested.path}.${key}`, served);
@@ -34,7 +36,12 @@ export class NodeStandIns {
     const { treeId, heartbeat, failureDetector, initTimeoutMs } = this.#tested.options;
     const shared = { transport, clock, random, treeId, heartbeat, failureDetector, initTimeoutMs };
     const children = this.childIdsOf(path).map((id) => ({ id, start: () => this.create(`${path}.${id}`, here) }));
-    return createNode({ path, children, ...shared, ...this.#byPath.get(path) });
+    const served = this.#byPath.get(path);
+    const extend = (standIn: Node): void => {
+      this.#extendEach?.(standIn);
+      served?.extend?.(standIn);
+    };
+    return createNode({ path, children, ...shared, ...served, ...(this.#extendEach && { extend }) });
   }
 }
 

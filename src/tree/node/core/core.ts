@@ -167,7 +167,9 @@ export class NodeCore {
   /** Something of the user's has failed: a listener, for example. The node goes on; whoever runs it learns why. */
   complain(what: string, thrown: unknown): void {
     const { path } = this;
-    userCodeObserver.getStore()?.failed(`${what} at ${path} failed`, thrown);
+    const observer = userCodeObserver.getStore();
+    observer?.failed(`${what} at ${path} failed`, thrown);
+    if (observer?.isReplay === true) return;
     if (this.options.logger === null) this.#warnOf(thrown, `${what} at ${path} failed`);
     this.log.error({ event: "user.failed", path, what, err: toError(thrown) }, `${what} failed: ${textOf(thrown)}`);
   }

@@ -1,0 +1,62 @@
+/** Turns a run that has failed into a bug report: the shortest path that still fails in the same way, and the cause. */
+import { NodeTestError } from "../../base/errors.js";
+import { propertyOf, textOf } from "../../base/mishaps.js";
+import { UserCodeFailure } from "../user-errors.js";
+import type { Path } from "./learned-graph.js";
+import type { MachineRun } from "./machine-run.js";
+
+export interface Failure {
+  readonly run: MachineRun;
+  readonly error: unknown;
+}
+
+/** Takes those of the steps that are possible, in a new run. Resolves with null if that does not fail. */
+export type Replay = (path: Path) => Promise<Failure | null>;
+
+/** Longer runs of steps are left out only in halves. */
+const SHORT_RUN_STEPS = 4;
+
+/** Tries the shortcut first, and then leaves out runs of steps for as long as the path still fails at the same line. */
+export async function shortened(failure: Failure, shortcut: Path, replay: Replay): Promise<Failure> {
+  const line = lineOf(causeOf(failure));
+  let best = failure;
+  const improvesBy = async (path: Path): Promise<boolean> => {
+    const other = await replay(path);
+    const isBetter =
+      other !== null && other.run.taken.length < best.run.taken.length && lineOf(causeOf(other)) === line;
+    if (isBetter) best = other;
+    return isBetter;
+  };
+  await improvesBy(shortcut);
+  for (let size = Math.floor(best.run.taken.length / 2); size > 0; size = nextSize(size)) {
+    // The first step is the start.
+    for (let from = 1; from + size < best.run.taken.length;) {
+      const isShorter = await improvesBy(best.run.taken.toSpliced(from, size));
+      if (!isShorter) from += size > SHORT_RUN_STEPS ? size : 1;
+    }
+  }
+  return best;
+}
+
+function nextSize(size: number): number {
+  return size > SHORT_RUN_STEPS ? Math.floor(size / 2) : size - 1;
+}
+
+export function toTestError(failure: Failure, seed: number): NodeTestError {
+  const { run, error } = failure;
+  const cause = causeOf(failure);
+  const line = error instanceof UserCodeFailure ? lineOf(cause) : "";
+  const reason = line === "" ? textOf(error) : `${textOf(error).trimEnd()}\n${line}`;
+  return new NodeTestError({ node: run.tree.node.path, path: run.texts, reason, seed }, { cause });
+}
+
+function causeOf({ error }: Failure): unknown {
+  return error instanceof UserCodeFailure ? error.cause : error;
+}
+
+/** The first frame of the stack that is in no library; empty if there is none. */
+function lineOf(thrown: unknown): string {
+  const stack = propertyOf(thrown, "stack");
+  const frames = typeof stack === "string" ? stack.split("\n").filter((line) => /^\s+at .*:\d+/.test(line)) : [];
+  return frames.find((frame) => !/node_modules|[( ]node:/.test(frame))?.trim() ?? "";
+}

@@ -1,0 +1,105 @@
+/** The options of `testNode`, and their checks. */
+import type { AnyEventObject, AnyStateMachine, EventFromLogic } from "xstate";
+import { callable, known, list, nonNegativeInteger, positiveInteger, record } from "../../base/option-checks.js";
+import type { NodeDocumentEvent } from "../../tree/node/machine/logic.js";
+import type { Node } from "../../tree/node/node.js";
+import type { MachineView } from "../../tree/statechart/view.js";
+import type { ActorTestOptions } from "../actors/options.js";
+import { checkOptions, type NodeTestOptions } from "../nodes/options.js";
+
+/** The type of the document in a machine's `node.document` event; any type if it declares none. */
+export type DocumentOf<Machine extends AnyStateMachine> = [
+  Extract<EventFromLogic<Machine>, NodeDocumentEvent>,
+] extends [never]
+  ? unknown
+  : Extract<EventFromLogic<Machine>, NodeDocumentEvent>["document"];
+
+/** An event that the machine has sent to another node. */
+export interface SentEvent {
+  /** The target as `sendToNode` got it, or `"parent"` for `sendParent`. */
+  readonly to: string;
+  readonly event: AnyEventObject;
+}
+
+/** What `check` gets after a step. */
+export interface MachineSituation<Machine extends AnyStateMachine = AnyStateMachine, Document = unknown> {
+  readonly view: MachineView<Machine>;
+  /** The view before this step; undefined if the machine has started in it. */
+  readonly before: MachineView<Machine> | undefined;
+  /** The event that this step has given the machine: a sample, or the `event` of a stand-in's outcome. */
+  readonly event: EventFromLogic<Machine> | undefined;
+  /** The last document that the parent has sent. */
+  readonly document: Document | undefined;
+  /** The running stand-ins by name, each with its input and the events that the machine has sent to it. */
+  readonly invocations: Readonly<
+    Record<string, { readonly input: unknown; readonly received: readonly AnyEventObject[] } | undefined>
+  >;
+  /** What the machine has sent with `sendToNode` and `sendParent` in this step. */
+  readonly sent: readonly SentEvent[];
+  /** The same for all steps of this path. */
+  readonly sentSoFar: readonly SentEvent[];
+  /** The sorted ids of the declared, added and listed children that run. */
+  readonly children: readonly string[];
+  /** The state that the node has last reported to its parent. */
+  readonly reported: unknown;
+  /** The node's trouble, also one that has not lasted long enough to show; null for none. */
+  readonly trouble: string | null;
+  /** Whether the node has stopped or is stopping. No step follows. */
+  readonly hasStopped: boolean;
+}
+
+export interface MachineTestOptions<
+  Machine extends AnyStateMachine = AnyStateMachine,
+  Tested extends Node = Node,
+  Document = DocumentOf<Machine>,
+> {
+  /** The events that callers and other machines send. Each is sent in every state, also where it is ignored. @default none */
+  readonly events?: readonly EventFromLogic<Machine>[];
+  /** What the named promises, callbacks and observables may do, as in `testActor`. All others really run. @default none */
+  readonly invocations?: ActorTestOptions["invocations"];
+  /** The documents that the parent sends. @default none */
+  readonly documents?: readonly Document[];
+  /** What the stand-ins of other nodes serve, as in `nodePaths`. @default nothing */
+  readonly standIns?: NodeTestOptions["standIns"];
+  /** How many situations the test may find. @default 500 */
+  readonly maxStates?: number;
+  /** The seed of `here.random`. @default 1 */
+  readonly seed?: number;
+  /** Your assertions, which throw to fail the test. It runs after each step once the machine has started, also after the stop. */
+  check?(this: void, node: Tested, situation: MachineSituation<Machine, Document>): unknown;
+}
+
+export interface MachineTestSettings {
+  readonly events: readonly AnyEventObject[];
+  readonly invocations: NonNullable<ActorTestOptions["invocations"]>;
+  readonly documents: readonly unknown[];
+  readonly standIns: NonNullable<NodeTestOptions["standIns"]>;
+  readonly maxStates: number;
+  readonly seed: number;
+  readonly check: NonNullable<MachineTestOptions["check"]>;
+}
+
+/** @throws InvalidOptionError */
+export function resolveSettings(options: MachineTestOptions): MachineTestSettings {
+  known("options", record("options", options), [
+    "events",
+    "invocations",
+    "documents",
+    "standIns",
+    "maxStates",
+    "seed",
+    "check",
+  ]);
+  const { events = [], invocations = {}, documents = [], standIns = {}, maxStates = 500, seed = 1 } = options;
+  checkOptions({ standIns });
+  for (const [index, event] of list("events", events).entries()) record(`events[${index}]`, event);
+  return {
+    events,
+    invocations: record("invocations", invocations),
+    documents: list("documents", documents),
+    standIns,
+    maxStates: positiveInteger("maxStates", maxStates),
+    seed: nonNegativeInteger("seed", seed),
+    check: callable("check", options.check ?? (() => {})),
+  };
+}

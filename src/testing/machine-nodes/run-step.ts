@@ -1,0 +1,20 @@
+/** One thing that can happen to a node under test. */
+import type { AnyEventObject } from "xstate";
+
+/**
+ * - `machine`: a sample event, a stand-in's outcome, a document or a wait. It is tried in each situation.
+ * - `setback`: the parent leaves, a child crashes, or the node fails or stops. It is tried once in each state.
+ * - `recovery`: the next step back to a healthy tree, which includes the node's start.
+ */
+export type StepKind = "machine" | "setback" | "recovery";
+
+export interface RunStep {
+  /** The same in each run. */
+  readonly id: string;
+  readonly kind: StepKind;
+  /** How a failing path shows it. @default the id */
+  readonly text?: string;
+  /** The event that it gives the machine. */
+  readonly event?: AnyEventObject | undefined;
+  take(): unknown;
+}

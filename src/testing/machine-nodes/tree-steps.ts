@@ -1,0 +1,161 @@
+/**
+ * The steps that the tree around a node under test can take: setbacks, and the recovery from them. They come from the
+ * model of `nodePaths`. There is one setback at a time.
+ */
+import type { Node } from "../../tree/node/node.js";
+import { canonical, copyOf } from "../actors/canonical.js";
+import { isRecoveryStep } from "../nodes/coverage.js";
+import { describeStep, isAlone, NodeModel, type Step, type Visit } from "../nodes/model.js";
+import { type ModelChild, modelChildren } from "../nodes/options.js";
+import type { TestTree } from "../nodes/test-tree.js";
+import type { RunStep, StepKind } from "./run-step.js";
+
+const SETBACKS: ReadonlySet<Step["type"]> = new Set(["loseParent", "crash", "fail", "stop"]);
+
+export interface TreeStepsPort {
+  readonly tree: TestTree;
+  readonly documents: readonly unknown[];
+  /** The latest nodes of the children with a machine that the node has added or listed, by id. */
+  readonly added: ReadonlyMap<string, Node>;
+}
+
+export class TreeSteps {
+  /** The position of the parent's present document among the samples; -1 for none. */
+  documentIndex = -1;
+  /** The node has done something that the model cannot follow, so the run ends. */
+  hasLeftModel = false;
+  readonly #port: TreeStepsPort;
+  readonly #children: readonly ModelChild[];
+  readonly #model: NodeModel;
+  #visit: Visit;
+  #parent: Node | null = null;
+  #hasCrashedAddedChild = false;
+
+  constructor(port: TreeStepsPort) {
+    const { core } = port.tree;
+    this.#port = port;
+    this.#children = modelChildren(core, {});
+    this.#model = new NodeModel(core.options, this.#children, core.parentPath !== null);
+    this.#visit = this.#model.initial;
+  }
+
+  /** The node's state and that of its neighbours, as JSON can hold them. */
+  get key(): readonly unknown[] {
+    const { snapshot, statuses, previous } = this.#visit;
+    return [previous === null, snapshot.value, statuses, this.#hasParent];
+  }
+
+  /** Whether the node takes calls. */
+  get isReady(): boolean {
+    const state = this.#visit.snapshot.value;
+    return state === "SYNCHRONIZED" || state === "DEGRADED";
+  }
+
+  /** Whether the node has its parent and all its children. */
+  get isHealthy(): boolean {
+    return this.#visit.snapshot.value === "SYNCHRONIZED" && !this.#model.stepsOf(this.#visit).some(isRecoveryStep);
+  }
+
+  get #hasParent(): boolean {
+    const { step, snapshot } = this.#visit;
+    return this.#port.tree.core.parentPath !== null && step.type !== "loseParent" && !isAlone(snapshot);
+  }
+
+  /** Call it with each new stand-in of the parent. */
+  parentCreated(parent: Node): void {
+    this.#parent = parent;
+    if (this.documentIndex >= 0) this.#share(this.documentIndex);
+  }
+
+  /** One step for each document that the parent can send now. */
+  documentSteps(): readonly RunStep[] {
+    if (!this.#hasParent) return [];
+    return this.#port.documents.map((document, index) => ({
+      id: `parent sends ${canonical(document)}`,
+      kind: "machine",
+      take: () => this.#share(index),
+    }));
+  }
+
+  /** The setbacks in a healthy tree. During one, the next step of its recovery, and the stop if the machine runs. */
+  steps({ isMachineReady }: { readonly isMachineReady: boolean }): readonly RunStep[] {
+    const possible = this.#model.stepsOf(this.#visit);
+    const recovery = possible.find((step) => isRecoveryStep(step) || step.type === "start");
+    const toSetback = (step: Step): RunStep => this.#toRunStep(step, "setback");
+    if (recovery === undefined) {
+      return [...this.#crashOfAddedChild(), ...possible.filter(({ type }) => SETBACKS.has(type)).map(toSetback)];
+    }
+    const stops = possible.filter(({ type }) => type === "stop" && isMachineReady);
+    return [...this.#recoveries(recovery), ...stops.map(toSetback)];
+  }
+
+  #share(index: number): void {
+    this.documentIndex = index;
+    this.#parent?.synchronize(copyOf(this.#port.documents[index]));
+  }
+
+  /** A parent that starts may have any of the documents already. */
+  #recoveries(step: Step): readonly RunStep[] {
+    const plain = this.#toRunStep(step, "recovery");
+    const startsWithParent = step.type === "start" && !this.#port.tree.core.isAutonomous;
+    const bringsParent = startsWithParent || step.type === "regainParent" || step.type === "findParent";
+    if (!bringsParent) return [plain];
+    const withDocument = (document: unknown, index: number): RunStep => ({
+      id: `${plain.id} with ${canonical(document)}`,
+      kind: "recovery",
+      take: () => {
+        this.documentIndex = index;
+        return plain.take();
+      },
+    });
+    return [plain, ...this.#port.documents.map(withDocument).filter((_, index) => index !== this.documentIndex)];
+  }
+
+  /** A run has at most one restart, so that it exceeds no limit. */
+  #crashOfAddedChild(): readonly RunStep[] {
+    const { tree, added } = this.#port;
+    const { intensity, childIntensity } = tree.core.options.supervision;
+    const child = tree.node.whichChildren().find(({ id, state }) => added.has(id) && state === "running");
+    if (child === undefined || this.#hasCrashedAddedChild || this.#visit.hasRestarted) return [];
+    if (intensity === 0 || childIntensity === 0 || child.restart === "temporary") return [];
+    const text = `${child.id} crashes and restarts`;
+    return [{ id: "an added child crashes", kind: "setback", text, take: () => this.#crashAdded(child.id) }];
+  }
+
+  async #crashAdded(id: string): Promise<void> {
+    const { tree, added } = this.#port;
+    const crashed = added.get(id);
+    this.#hasCrashedAddedChild = true;
+    crashed?.fail("testNode has crashed this child");
+    const isBack = (): boolean => added.get(id) !== crashed && tree.node.state === "SYNCHRONIZED";
+    this.hasLeftModel = !(await tree.clock.runUntil(isBack, { withinMs: tree.stepMs }));
+  }
+
+  #toRunStep(step: Step, kind: StepKind): RunStep {
+    return { id: describeStep(step, undefined), kind, take: () => this.#take(step) };
+  }
+
+  async #take(step: Step): Promise<void> {
+    const { tree } = this.#port;
+    const { node, clock, entered, stepMs, core } = tree;
+    const visit = this.#model.next(this.#visit, step);
+    const state = visit.snapshot.value;
+    const enteredBefore = entered.length;
+    const hasEntered = (wanted: string): boolean => entered.slice(enteredBefore).some((each) => each === wanted);
+    const isAsModelled = ({ id }: ModelChild, place: number): boolean =>
+      (node.child(id)?.link === "alive") === (visit.statuses[place] === "ready");
+    const isPassing = state === "FAILED" || state === "DISCONNECTED";
+    const hasArrived = (): boolean =>
+      isPassing
+        ? node.state === state || hasEntered(state)
+        : node.state === state && this.#children.every(isAsModelled);
+    this.#visit = visit;
+    await tree.begin(step);
+    if (step.type === "stop") return;
+    const isThere = await clock.runUntil(hasArrived, { withinMs: stepMs });
+    if (state === "FAILED" && isThere) return this.#take({ type: "cleanUp" });
+    const hasFailedByItself = state !== "DISCONNECTED" && hasEntered("FAILED");
+    if (hasFailedByItself || core.isOver || core.isLeaving) this.hasLeftModel = true;
+    else if (!isThere) throw new Error(`the model enters ${state}, but the node is ${node.state} (${node.health.why})`);
+  }
+}

@@ -1,0 +1,19 @@
+/** Lets `testNode` run a node's machine with stand-ins, and see what it does. Outside such a test there is no probe. */
+import type { AnyEventObject, AnyStateMachine } from "xstate";
+import type { PlainActor, PlainActorOptions } from "../../statechart/plain-actor.js";
+import type { Transport } from "../../transport/transport.js";
+import type { Node } from "../node.js";
+import type { NodeRuntime } from "../runtime.js";
+
+export interface MachineProbe {
+  /** Called at each start of the machine. */
+  createActor(options: PlainActorOptions): PlainActor;
+  /** The machine has sent an event with `sendToNode`, or with `sendParent` if the target is null. */
+  sent(target: string | null, event: AnyEventObject): void;
+}
+
+/** Called while a node with a machine is being created. Returns undefined to leave that machine as it is. */
+export type ProbeFactory = (node: Node, runtime: NodeRuntime, machine: AnyStateMachine) => MachineProbe | undefined;
+
+/** By the transport of the nodes, which is all that a test controls of them. */
+export const machineProbes: WeakMap<Transport, ProbeFactory> = new WeakMap();
