@@ -2,6 +2,8 @@
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { compilePrograms } from "../support/programs.js";
+import { buildNames, CURRENT } from "./releases/builds.js";
+import { compareReleases } from "./releases/command.js";
 import { runSeeds, type SeedTotals } from "./run-seeds.js";
 import { type Simulation, SIMULATIONS, TREES } from "./simulations.js";
 
@@ -9,6 +11,7 @@ const FLAGS = Object.entries(SIMULATIONS).map(([flag, { what }]) => `  --${flag.
 
 const USAGE = `Usage: npm run simulate -- [--WHAT] [--seeds N] [--nodes M] [--from F] [--jobs N] [--json] [--mutations [--only NAME]]
        npm run simulate -- [--WHAT] --seed S [--nodes M]
+       npm run simulate -- --against RELEASE [--build RELEASE] [--seeds N] [--from F] [--seed S] [--json]
 
 Simulates ${TREES.what}, or one of these:
 ${FLAGS.join("\n")}
@@ -20,6 +23,9 @@ ${FLAGS.join("\n")}
   --jobs N       processes (default: one for each core)
   --mutations    proves that the simulator finds bugs: each known one is switched on and must be noticed
   --only NAME    this mutation alone
+  --against R    runs each seed's program on this build and on the release R of test/versions, and fails where this
+                 build does worse; takes one core, and 300 seeds by default
+  --build R      compares the release R in place of this build
   --json         one line: { seeds, failures, failed, steps, mutations: { caught, total } }`;
 
 /** Time between two lines about how far it is, milliseconds. */
@@ -33,6 +39,7 @@ type Arguments = ReturnType<typeof parse>;
 
 async function main(given: readonly string[]): Promise<void> {
   const args = parse(given);
+  if (args.against !== null) return compare(args.against, args);
   if (args.seed !== null) return replay(args.seed, args);
   const startedMs = performance.now();
   const totals = await survive(args);
@@ -43,6 +50,12 @@ async function main(given: readonly string[]): Promise<void> {
   else console.log(summarize(totals, performance.now() - startedMs));
   const isComplete = mutations === null || mutations.caught === mutations.total;
   if (failed.length > 0 || !isComplete) process.exitCode = 1;
+}
+
+async function compare(against: string, { build, seed, from, seeds, json }: Arguments): Promise<void> {
+  const range = seed === null ? { from, count: seeds } : { from: seed, count: 1 };
+  const isClean = await compareReleases({ older: against, newer: build, ...range, json });
+  if (!isClean) process.exitCode = 1;
 }
 
 async function survive({ from, seeds, nodes, jobs, simulation }: Arguments): Promise<SeedTotals> {
@@ -101,7 +114,9 @@ function parse(args: readonly string[]) {
     const { values } = parseArgs({
       args: [...args],
       options: {
-        seeds: { type: "string", default: "1000" },
+        seeds: { type: "string" },
+        against: { type: "string" },
+        build: { type: "string" },
         nodes: { type: "string", default: "60" },
         from: { type: "string", default: "1" },
         seed: { type: "string" },
@@ -112,15 +127,22 @@ function parse(args: readonly string[]) {
         mutations: { type: "boolean", default: false },
       },
     });
-    const { seeds, nodes, from, seed, jobs, only = null, json, mutations } = values;
+    const { against, build, nodes, from, seed, jobs, only = null, json, mutations } = values;
+    const { seeds = against === undefined ? "1000" : "300" } = values;
+    const simulation = chosen(values);
+    if (against === undefined && build !== undefined) throw new UsageError("--build needs --against");
+    if (against !== undefined && (simulation !== TREES || mutations))
+      throw new UsageError("--against cannot be combined with another simulation or with --mutations");
     return {
+      against: against === undefined ? null : buildName("--against", against),
+      build: buildName("--build", build ?? CURRENT),
       seeds: integer("--seeds", seeds, { min: mutations ? 0 : 1 }),
       nodes: integer("--nodes", nodes, { min: 5 }),
       from: integer("--from", from, { min: 0 }),
       seed: seed === undefined ? null : integer("--seed", seed, { min: 0 }),
       jobs: jobs === undefined ? null : integer("--jobs", jobs, { min: 1 }),
       only,
-      simulation: chosen(values),
+      simulation,
       json,
       mutations,
     };
@@ -133,6 +155,12 @@ function chosen(flags: object): Simulation {
   const named = Object.entries(SIMULATIONS).filter(([flag]) => flag in flags);
   if (named.length > 1) throw new UsageError("one simulation at a time");
   return named[0]?.[1] ?? TREES;
+}
+
+function buildName(option: string, given: string): string {
+  const names = buildNames();
+  if (!names.includes(given)) throw new UsageError(`${option} must be one of ${names.join(", ")}`);
+  return given;
 }
 
 function integer(option: string, given: string, { min }: { readonly min: number }): number {

@@ -1,0 +1,26 @@
+/** Loads the builds that a comparison runs. A _build_ is this checkout's `dist`, or a release in `test/versions`. */
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { entryPointsOf, importAll, type Release } from "../../compat/entry-points.js";
+import { loadPackedRelease } from "../packed-release.js";
+
+const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
+
+/** The name of this checkout's build. */
+export const CURRENT = "current";
+
+export interface Build {
+  readonly name: string;
+  readonly api: Release;
+}
+
+export function buildNames(): string[] {
+  const archives = readdirSync(join(ROOT, "test/versions")).filter((file) => /^[\da-f]+\.tgz$/.test(file));
+  return [CURRENT, ...archives.map((file) => file.replace(".tgz", ""))];
+}
+
+export async function loadBuild(name: string): Promise<Build> {
+  const api = name === CURRENT ? await importAll(entryPointsOf(ROOT)) : await loadPackedRelease<Release>(name);
+  return { name, api };
+}

@@ -1,0 +1,94 @@
+/**
+ * Compares two builds on the program of one seed.
+ *
+ * Most programs run once on each build. A measure that looks worse there is a _suspect_, and the program runs again under
+ * other timings until the verdict is clear. The first timing does not count then, because it was chosen for looking bad.
+ */
+import type { Build } from "./builds.js";
+import { intendedChangeFor } from "./intended-changes.js";
+import type { Measure, Measures } from "./measures.js";
+import { drawProgram, type Program, runProgram } from "./programs/program.js";
+import { mean, type Pair, verdictOf } from "./verdict.js";
+
+export interface Builds {
+  readonly older: Build;
+  readonly newer: Build;
+}
+
+/** What has become of a suspect. */
+export interface Finding {
+  readonly measure: string;
+  readonly outcome: "noise" | "undecided" | "intended" | "loss";
+  readonly pairs: readonly Pair[];
+  /** The intended change that explains the loss. */
+  readonly reason: string | null;
+}
+
+interface Results {
+  readonly older: Measures;
+  readonly newer: Measures;
+}
+
+export interface Comparison extends Results {
+  readonly seed: number;
+  readonly program: Program;
+  readonly findings: readonly Finding[];
+}
+
+/** The numbers of timings after which the suspects are judged. */
+const ROUNDS = [6, 12, 24];
+/** Above the last round, so that no two seeds share a timing. */
+const TIMINGS_PER_SEED = 100;
+
+export async function compareSeed(builds: Builds, seed: number): Promise<Comparison> {
+  const program = drawProgram(seed);
+  const runBoth = async (index: number): Promise<Results> => {
+    const timing = seed * TIMINGS_PER_SEED + index;
+    const older = await runProgram(builds.older, program, timing);
+    return { older, newer: await runProgram(builds.newer, program, timing) };
+  };
+  const first = await runBoth(0);
+  const suspects = Object.entries(first.older).filter(
+    ([name, { kind }]) => verdictOf(kind, pairsOf(name, [first])) !== "no loss",
+  );
+  const reruns: Results[] = [];
+  for (const timings of suspects.length === 0 ? [] : ROUNDS) {
+    while (reruns.length < timings) reruns.push(await runBoth(reruns.length + 1));
+    if (suspects.every(([name, { kind }]) => verdictOf(kind, pairsOf(name, reruns)) !== "undecided")) break;
+  }
+  const findings = suspects.map(([name, { kind }]) => findingOf(builds, program, { name, kind }, reruns));
+  return { seed, program, ...first, findings };
+}
+
+function findingOf(
+  builds: Builds,
+  program: Program,
+  { name, kind }: { readonly name: string; readonly kind: Measure["kind"] },
+  reruns: readonly Results[],
+): Finding {
+  const pairs = pairsOf(name, reruns);
+  const verdict = verdictOf(kind, pairs);
+  if (verdict !== "loss")
+    return { measure: name, outcome: verdict === "no loss" ? "noise" : verdict, pairs, reason: null };
+  const meansOf = (measure: string): Pair => meanPair(pairsOf(measure, reruns));
+  const reason = intendedChangeFor(builds.older.name, { program, measure: name, meansOf })?.what ?? null;
+  return { measure: name, outcome: reason === null ? "loss" : "intended", pairs, reason };
+}
+
+export function meanPair(pairs: readonly Pair[]): Pair {
+  return { older: mean(pairs.map(({ older }) => older)), newer: mean(pairs.map(({ newer }) => newer)) };
+}
+
+function pairsOf(name: string, results: readonly Results[]): Pair[] {
+  return results.map(({ older, newer }) => ({ older: countOf(older, name), newer: countOf(newer, name) }));
+}
+
+function countOf(measures: Measures, name: string): number {
+  const measure = measures[name];
+  if (measure === undefined) throw new Error(`a run has no measure ${JSON.stringify(name)}`);
+  return measure.count;
+}
+
+export function hasLoss({ findings }: Comparison): boolean {
+  return findings.some(({ outcome }) => outcome === "loss");
+}
