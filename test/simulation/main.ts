@@ -3,7 +3,7 @@ import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { compilePrograms } from "../support/programs.js";
 import { buildNames, CURRENT } from "./releases/builds.js";
-import { compareReleases } from "./releases/command.js";
+import { compareReleases, SEEDS } from "./releases/command.js";
 import { runSeeds, type SeedTotals } from "./run-seeds.js";
 import { type Simulation, SIMULATIONS, TREES } from "./simulations.js";
 
@@ -24,7 +24,7 @@ ${FLAGS.join("\n")}
   --mutations    proves that the simulator finds bugs: each known one is switched on and must be noticed
   --only NAME    this mutation alone
   --against R    runs each seed's program on this build and on the release R of test/versions, and fails where this
-                 build does worse; takes one core, and 300 seeds by default
+                 build does worse; takes one core, and ${SEEDS} seeds by default
   --build R      compares the release R in place of this build
   --json         one line: { seeds, failures, failed, steps, mutations: { caught, total } }`;
 
@@ -128,7 +128,7 @@ function parse(args: readonly string[]) {
       },
     });
     const { against, build, nodes, from, seed, jobs, only = null, json, mutations } = values;
-    const { seeds = against === undefined ? "1000" : "300" } = values;
+    const { seeds = against === undefined ? "1000" : String(SEEDS) } = values;
     const simulation = chosen(values);
     if (against === undefined && build !== undefined) throw new UsageError("--build needs --against");
     if (against !== undefined && (simulation !== TREES || mutations))

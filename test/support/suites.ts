@@ -46,6 +46,7 @@ const EXHAUSTIVE = files([
   "test/operations/dashboard/{inspector,live-actors,machines,nodes,overview,problems,programs,services}.test.ts",
   "test/package/required-programs.test.ts",
   "test/postgres/{cached-statements,idle,long-snapshot,same-as-test-app}.test.ts",
+  "test/simulation/releases/many-seeds.test.ts",
   "test/simulation/routes/capacity.test.ts",
   "test/tree/fuzz/floods.test.ts",
   "test/tree/supervision/scale.test.ts",

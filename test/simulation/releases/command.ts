@@ -3,6 +3,9 @@ import { loadBuild } from "./builds.js";
 import { type Comparison, compareSeed } from "./compare.js";
 import { describe, describeSummary, summarize } from "./report.js";
 
+/** How many seeds a comparison runs by default. */
+export const SEEDS = 300;
+
 export interface CompareOptions {
   readonly older: string;
   readonly newer: string;

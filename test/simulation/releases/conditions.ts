@@ -26,6 +26,8 @@ export interface Conditions {
 export interface Demand {
   readonly forMs: number;
   readonly bytesPerSecond: number;
+  /** How long the program waits for an answer. */
+  readonly timeoutMs: number;
   /** The processes that may be behind a slow link, or be taken away. */
   readonly processes: readonly string[];
   readonly hasStorage: boolean;
@@ -33,6 +35,8 @@ export interface Demand {
 
 /** 16 kbit/s. A slower link cannot carry the heartbeats. */
 const BYTES_PER_SECOND_MIN = 2_000;
+/** A longer delay or commit acts like an outage. */
+const SLOWDOWN_MAX_MS = 2_000;
 
 export function drawConditions(dice: Dice, demand: Demand): Conditions {
   return {
@@ -57,15 +61,15 @@ function drawSetback(dice: Dice, demand: Demand): Setback {
   return { ...harm, atMs, forMs: isLasting ? demand.forMs - atMs : wholeBetween(dice, 200, 20_000) };
 }
 
-function drawHarm(dice: Dice, { processes, hasStorage }: Demand): Harm {
+/** A slowdown takes a share of the program's timeout, from one that does not matter to one that leaves no time. */
+function drawHarm(dice: Dice, { processes, hasStorage, timeoutMs }: Demand): Harm {
   const area = dice.pick(hasStorage ? ["network", "process", "storage"] : ["network", "process"]);
   if (area === "process")
     return { kind: dice.pick(["disconnect", "pause", "crash", "deploy"]), process: dice.pick(processes) };
   const isSlowdown = dice.chance(0.7);
+  const shareMs = (): number => Math.min(SLOWDOWN_MAX_MS, Math.round(timeoutMs * between(dice, 0.02, 0.5)));
   if (area === "storage")
-    return isSlowdown
-      ? { kind: "slower commits", commitMs: wholeBetween(dice, 50, 2_000) }
-      : { kind: "storage outage" };
-  if (isSlowdown) return { kind: "longer delay", delayMs: wholeBetween(dice, 50, 1_000) };
+    return isSlowdown ? { kind: "slower commits", commitMs: shareMs() } : { kind: "storage outage" };
+  if (isSlowdown) return { kind: "longer delay", delayMs: shareMs() };
   return { kind: "lost messages", share: wholeBetween(dice, 1, 20) / 100 };
 }

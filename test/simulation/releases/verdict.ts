@@ -16,8 +16,6 @@ export type Verdict = "no loss" | "undecided" | "loss";
 
 /** The share by which a count may fall. No share of repeated effects is allowed. */
 const FALL_MAX = 0.1;
-/** With six timings, chance alone exceeds so many standard errors in about one of 200 judgements. */
-const STANDARD_ERRORS = 4;
 
 /** A single pair can show that there is no loss, but never that there is one. */
 export function verdictOf(kind: Measure["kind"], pairs: readonly Pair[]): Verdict {
@@ -25,7 +23,12 @@ export function verdictOf(kind: Measure["kind"], pairs: readonly Pair[]): Verdic
   const harms = pairs.map(({ older, newer }) => (isRepeat ? newer - older : older - newer));
   const allowed = isRepeat ? 0 : FALL_MAX * mean(pairs.map(({ older }) => older));
   if (mean(harms) <= allowed) return "no loss";
-  return mean(harms) > STANDARD_ERRORS * standardError(harms) ? "loss" : "undecided";
+  return mean(harms) > standardErrorsNeeded(pairs.length) * standardError(harms) ? "loss" : "undecided";
+}
+
+/** From six timings on, chance alone exceeds so many in at most about one of 200 judgements (Student's t). */
+function standardErrorsNeeded(timings: number): number {
+  return timings < 12 ? 4 : 3;
 }
 
 export function mean(values: readonly number[]): number {

@@ -38,15 +38,17 @@ export function drawActors(dice: Dice): ActorsProgram {
   const eventBytes = wholeBetween(dice, 10, 5_000);
   const bytesPerSecond = perSecond(load) * (eventBytes + 1_000);
   const processes = ["root", ...hosts];
+  const actors = dice.chance(0.4) ? 1 : wholeBetween(dice, 2, 30);
+  const timeoutMs = wholeBetween(dice, 500, 30_000);
   return {
     kind: "actors",
-    actors: dice.chance(0.4) ? 1 : wholeBetween(dice, 2, 30),
+    actors,
     hosts,
     eventBytes,
-    timeoutMs: wholeBetween(dice, 500, 30_000),
+    timeoutMs,
     retries: dice.chance(0.3),
     load,
-    conditions: drawConditions(dice, { forMs: load.forMs, bytesPerSecond, processes, hasStorage: true }),
+    conditions: drawConditions(dice, { forMs: load.forMs, bytesPerSecond, timeoutMs, processes, hasStorage: true }),
   };
 }
 

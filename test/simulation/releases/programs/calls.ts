@@ -44,8 +44,10 @@ export function drawCalls(dice: Dice): CallsProgram {
   );
   const inputBytes = wholeBetween(dice, 10, 10_000);
   const bytesPerSecond = operations.reduce((sum, { load }) => sum + perSecond(load) * (inputBytes + 100), 0);
+  const timeoutMs = Math.min(...operations.map((operation) => operation.timeoutMs));
   const conditions = drawConditions(dice, {
     forMs,
+    timeoutMs,
     bytesPerSecond,
     processes: ["root", ...servers],
     hasStorage: false,

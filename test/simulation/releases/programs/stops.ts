@@ -30,6 +30,7 @@ export function drawStops(dice: Dice): StopsProgram {
   const load = drawLoad(dice, wholeBetween(dice, 10, 500), wholeBetween(dice, 200, 20_000));
   const inputBytes = wholeBetween(dice, 50, 20_000);
   const bytesPerSecond = perSecond(load) * (inputBytes + 100);
+  const timeoutMs = wholeBetween(dice, 3_000, 120_000);
   return {
     kind: "stops",
     stop: dice.pick(["shutdownTree", "terminateChild", "stop"]),
@@ -39,9 +40,15 @@ export function drawStops(dice: Dice): StopsProgram {
     handlerMs: wholeBetween(dice, 1, 3_000),
     obeysSignal: dice.chance(0.5),
     inputBytes,
-    timeoutMs: wholeBetween(dice, 3_000, 120_000),
+    timeoutMs,
     load,
-    conditions: drawConditions(dice, { forMs: load.forMs, bytesPerSecond, processes: ["child"], hasStorage: false }),
+    conditions: drawConditions(dice, {
+      forMs: load.forMs,
+      bytesPerSecond,
+      timeoutMs,
+      processes: ["child"],
+      hasStorage: false,
+    }),
   };
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Here } from "fractal-tree/testing";
 import type { Node } from "../../../../src/index.js";
-import type { TaskHandler } from "../../../../src/services.js";
+import type { TaskContext } from "../../../../src/services.js";
 import type { Workflows } from "../../../../src/workflows.js";
 import type { Dice } from "../../fleet/dice.js";
 import { applyConditions } from "../apply-conditions.js";
@@ -46,6 +46,8 @@ interface Records {
 
 /** Work that ends later than this after the load counts as not completed. */
 const COMPLETED_WITHIN_MS = 180_000;
+/** Tasks and runs wait for as long as it takes, but a worker loses its work after the default lease. */
+const LEASE_MS = 10_000;
 const READ_WITHIN_MS = 30_000;
 const REPEATED_REQUESTS = 3;
 const RETRY = { maxAttempts: 5 };
@@ -61,7 +63,13 @@ export function drawWork(dice: Dice): WorkProgram {
   // A task's checkpoints are deleted when it completes, so only those of the running tasks need space.
   const runningShare = Math.min(1, (slots * workers.length) / Math.max(1, tasks.load.count));
   const peakBytes = bytesOf(runs) + runningShare * bytesOf(tasks);
-  const demand = { forMs, bytesPerSecond: (1_000 * bytes) / forMs, processes: ["root", ...workers], hasStorage: true };
+  const demand = {
+    forMs,
+    timeoutMs: LEASE_MS,
+    bytesPerSecond: (1_000 * bytes) / forMs,
+    processes: ["root", ...workers],
+    hasStorage: true,
+  };
   return {
     kind: "work",
     workers,
@@ -153,7 +161,7 @@ function startWorker(
     await sleep(here.clock, jobs.stepMs * (0.5 + here.random()), obeysSignal ? signal : undefined);
     return "x".repeat(jobs.resultBytes);
   };
-  const job: TaskHandler = async ({ input, signal, checkpoint }) => {
+  const job = async ({ input, signal, checkpoint }: TaskContext): Promise<void> => {
     for (let step = 0; step < tasks.steps; step++)
       await checkpoint(`step ${step}`, () => perform(tasks, records.taskSteps, [input as number, step], signal));
   };
