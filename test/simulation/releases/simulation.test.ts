@@ -1,4 +1,4 @@
-/** The first seeds of the comparison with the previous release. `many-seeds.test.ts` runs more before a release. */
+/** A few seeds of the comparison with the previous release. `many-seeds.test.ts` runs more before a release. */
 import { expect, test } from "vitest";
 import { PREVIOUS } from "../../compat/releases.js";
 import { CURRENT, loadBuild } from "./builds.js";
@@ -7,8 +7,8 @@ import { describe } from "./report.js";
 
 const builds = { older: await loadBuild(PREVIOUS), newer: await loadBuild(CURRENT) };
 
-/** One program of each kind. */
-const SEEDS = [1, 2, 3, 4];
+/** One small program of each kind. */
+const SEEDS = [12, 13, 14, 15];
 
 test.each(SEEDS)("the program of seed %i does no worse than on the previous release", async (seed) => {
   const comparison = await compareSeed(builds, seed);

@@ -41,7 +41,7 @@ function run(deployment: Deployment, program: Program): Promise<Measures> {
       return runActors(deployment, program);
     case "work":
       return runWork(deployment, program);
-    case "stops":
+    default:
       return runStops(deployment, program);
   }
 }
