@@ -218,7 +218,7 @@ async function resettingOnce(port: number) {
   return { url: `tls://127.0.0.1:${(line.address() as AddressInfo).port}`, resets: () => resets };
 }
 
-it.each<[string, (nats: NatsOptions) => Promise<unknown>]>([
+it.each<[string, (nats: Omit<NatsOptions, "tree">) => Promise<unknown>]>([
   ["waitOnFirstConnect", (nats) => connect(nats.servers, { ...nats, waitOnFirstConnect: true })],
   ["startApp", async (nats) => (await startApp({ name: "shop", storage: "jetstream", nats, logger: "silent" })).stop()],
 ])("%s tries again after a reset during the TLS handshake", async (_, start) => {
