@@ -7,6 +7,7 @@
  *   npm run example:feeds -- --stay                            keeps running, with the dashboard
  *
  * Read venue.ts first, and then quote.ts and desk.ts. The files exchange.ts and story.ts only cause the faults.
+ * venue.test.ts is a generated test.
  */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";

@@ -23,3 +23,9 @@ it.each(["memory", "NATS"])(
     expect(removed).not.toContain("md.alpha.ETH");
   },
 );
+
+it("the generated test of the venue passes", async () => {
+  const file = join(import.meta.dirname, "../../examples/feeds/venue.test.ts");
+  const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", "--test-reporter=tap", file]);
+  expect(stdout).toMatch(/^# pass 1\n# fail 0$/m);
+});
