@@ -74,7 +74,7 @@ const TOPICS: readonly Topic[] = [
   {
     title: "Testing",
     files: /^src\/testing\//,
-    linked: "TestAppOptions ActorTestOptions NodeTestOptions ShakeOptions",
+    linked: "TestAppOptions ActorTestOptions MachineTestOptions NodeTestOptions ShakeOptions",
   },
   {
     title: "Nodes, calls and supervision",

@@ -8,14 +8,20 @@ import { pack, runAsUser, temporaryFolder, type TemporaryFolder } from "./user-s
 
 const LIMIT_MS = 600_000;
 const SPEC = `import { operation, task } from "fractal-tree/app";
-import { testApp } from "fractal-tree/testing";
+import { createNode } from "fractal-tree";
+import { testApp, testNode } from "fractal-tree/testing";
+import { createMachine } from "xstate";
 
-it("runs a task", async () => {
+it("runs a task and a generated test", async () => {
   const double = task("double", operation<number, number>());
   await using app = await testApp({ name: "shop", tasks: double.handler(({ input }) => 2 * input) });
   const { result } = await app.tasks.create(double, 21);
   await app.pass(1_000);
   expect(await result).toBe(42);
+
+  const machine = createMachine({ initial: "on", states: { on: { after: { 1000: "off" } }, off: {} } });
+  const { deadEnds } = await testNode((here) => createNode({ path: "shop.lamp", machine, ...here }));
+  expect([...deadEnds]).toEqual(["off"]);
 }, ${LIMIT_MS});`;
 
 let project: TemporaryFolder;

@@ -14,7 +14,7 @@ const IMPORT = `
   const { createMachine } = await import("xstate");
   const { actorKind } = await import("fractal-tree/app");
   const { createNode } = await import("fractal-tree");
-  const { nodePaths, simulate, testActor, testApp } = await import("fractal-tree/testing");
+  const { nodePaths, simulate, testActor, testApp, testNode } = await import("fractal-tree/testing");
 `;
 
 const RUN = `
@@ -36,9 +36,10 @@ const RUN = `
   const extend = (node) => void node.on("node.ended", () => wait(node));
   await nodePaths((here) => createNode({ path: "shop", extend, ...here }), { states: { SYNCHRONIZED: wait } })[0].run();
   const { paths } = await testActor(order);
+  const { unreached } = await testNode((here) => createNode({ path: "shop", machine: order.machine, ...here }));
   const { broken } = await simulate({ seed: 1, nodes: 5 });
   process.nextTick = nextTick;
-  console.log(paths, broken.length);
+  console.log(paths, broken.length, unreached.length);
 `;
 
 it.each([
@@ -47,5 +48,5 @@ it.each([
 ])("works with fake timers that are installed %s the import", async (_, setUp) => {
   const options = { cwd: new URL("../..", import.meta.url), timeout: 120_000 };
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", setUp + RUN], options);
-  expect(stdout).toBe("expired 1 failed\n1 0\n");
+  expect(stdout).toBe("expired 1 failed\n1 0 0\n");
 });
