@@ -3,7 +3,7 @@ import type { CountQuestion, KindTally } from "../../actors/live/messages.js";
 import { abandonedHandlersOf } from "../../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { liveAnswers } from "../../actors/directory/live-protocol.js";
-import { concurrencyOf } from "../../tree/node/handlers/late-successes.js";
+import { concurrencyOf } from "../../tree/node/handlers/concurrency.js";
 import type { Node } from "../../tree/node/node.js";
 import { PoolRuntime } from "../../tree/node/pool-runtime.js";
 import { schedulesHealth, tasksHealth } from "../../coordination/client/job-health.js";

@@ -2,8 +2,9 @@
  * A set of `concurrency` slots, and the calls that wait for one. An executor has one queue for the user's handlers and
  * one for the library's, so that neither holds up the other. Nested calls have further ones.
  *
- * HQ1. Calls start in the order of their arrival. Only urgent calls, and those that need no lease, may overtake.
- * HQ2. A call is skipped only while enough others wait to fill the free slots.
+ * HQ1. Calls start in the order of their arrival. Only urgent calls, and those that need no lease, may overtake. Calls
+ *      that wait for the limit of their operation hold up no other operation.
+ * HQ2. A call is skipped only while enough others wait to fill the free slots, or those of its operation.
  * HQ3. Yielding rejects no call: a full queue starts handlers however long the event-loop iteration has grown.
  * HQ4. The library's calls neither yield nor are skipped. They renew leases, and some take long on purpose.
  */
@@ -12,15 +13,20 @@ import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
 import { type Call, type Outcome, refused, URGENT_CALLS_MAX } from "../../calls/call.js";
 import { LoadShedder, type TimedCall } from "../../calls/load-shedder.js";
 import { Registry } from "../../calls/registry.js";
+import { isReservedName } from "../../protocol/direct.js";
 import type { NodeCore } from "../core/core.js";
 import { noteOverload } from "../core/overload.js";
 import { LateSuccesses, RAISE_CONCURRENCY } from "./late-successes.js";
+import type { OperationLimit, Run } from "./operation-limit.js";
+import { OperationLimits } from "./operation-limits.js";
 
 export interface QueuedCall extends TimedCall {
   readonly id: string;
   readonly call: Call;
   /** When it left the queue for a slot. Set only then, so that other calls stay small. */
   startedAtMs?: number;
+  /** Null unless its handler has started beside another one, or under a limit. */
+  run: Run | null;
 }
 
 export interface HandlerQueuePort<Entry> {
@@ -46,6 +52,8 @@ export class HandlerQueue<Entry extends QueuedCall> {
   #shedder: LoadShedder | null = null;
   /** Made for the first of the user's handlers that succeeds too late. */
   #late: LateSuccesses | null = null;
+  /** Made for the first of the user's handlers that starts beside another one. */
+  #limits: OperationLimits | null = null;
   /** The operations that have succeeded in time beside other handlers. A limit helps no others. */
   #wereInTime: Set<string> | null = null;
   /** Whether an urgent call may be waiting. */
@@ -76,16 +84,49 @@ export class HandlerQueue<Entry extends QueuedCall> {
     return this.#late === null ? this.#core.options.concurrency : this.#late.slots;
   }
 
+  /** Whether a new call may have to wait for a slot. */
+  get isContended(): boolean {
+    return this.size > 0 || this.freeSlots === 0 || this.#isLimited;
+  }
+
+  /** Whether an operation has a limit of its own. */
+  get #isLimited(): boolean {
+    return this.#limits !== null && this.#limits.isAnyInForce;
+  }
+
+  /** The waiting calls, without those whose operations have reached their limits. */
+  get #contenders(): number {
+    return this.#isLimited ? this.size - (this.#limits?.blockedCalls ?? 0) : this.size;
+  }
+
   /** How many more calls can wait. Those that only yield take no place (HQ3). */
   get freePlaces(): number {
-    const yielding = this.#isYielding ? Math.min(this.size, this.freeSlots) : 0;
+    const yielding = this.#isYielding ? Math.min(this.#contenders, this.freeSlots) : 0;
     return Math.max(0, this.#sizeMax - this.size + yielding);
   }
 
-  /** Call it when a handler takes a slot (1) or frees it (-1). */
+  /** Gives a slot to a handler that starts. */
+  started(entry: Entry): void {
+    this.count(entry, 1);
+    if (this.#busy <= 1 && !this.#isLimited) return;
+    if (!this.#isUsers || isReservedName(entry.name)) return;
+    this.#limits ??= this.#newLimits();
+    entry.run = this.#limits.start(entry);
+  }
+
+  #newLimits(): OperationLimits {
+    return new OperationLimits(this.#core, {
+      countWaiting: (name) => [...this.values()].filter(({ call }) => call.name === name && !call.urgent).length,
+      lifted: () => this.#core.options.clock.defer(() => this.pump()),
+      lost: (name) => this.#noteOverload(name),
+    });
+  }
+
+  /** Call it when a handler that has started takes a slot again (1) or frees it (-1). */
   count(entry: Entry, change: 1 | -1): void {
     this.#busy += change;
     this.#late?.count(startOf(entry), change);
+    if (entry.run !== null) entry.run.limit.load.running += change;
   }
 
   values(): Iterable<Entry> {
@@ -95,32 +136,41 @@ export class HandlerQueue<Entry extends QueuedCall> {
   /** Returns the rejection of a new call for which there is no place. */
   overflow({ name, urgent }: Call): Outcome | null {
     if (this.size < this.#sizeMax + (urgent ? URGENT_CALLS_MAX : 0)) return null;
-    if (this.#isUsers && this.freeSlots === 0) this.#noteOverload(name);
+    if (this.#isUsers && (this.freeSlots === 0 || this.#isLimited)) this.#noteOverload(name);
     return refused("OVERLOADED", `${this.size} calls are already queued`);
   }
 
   /** Decides whether a new call starts without waiting. */
   admits(call: Call, nowMs: number): boolean {
     this.#late?.expire(nowMs);
+    this.#limits?.expire(nowMs);
     if (call.urgent) return this.#hasSlot(call) && this.#hasLease(call, nowMs);
-    if (this.size > 0 || !this.#hasSlot(call) || !this.#hasLease(call, nowMs) || this.#yields(nowMs)) return false;
-    this.#shedder?.caughtUp();
+    if (this.#contenders > 0 || isReached(this.#limitOf(call))) return false; // HQ1
+    if (!this.#hasSlot(call) || !this.#hasLease(call, nowMs) || this.#yields(nowMs)) return false;
+    if (this.size === 0) this.#shedder?.caughtUp();
     return true;
   }
 
   add(entry: Entry): void {
     this.#waiting.add(entry.id, entry);
+    this.#countWaiting(entry, 1);
     this.#hasUrgent ||= entry.call.urgent;
     if (this.#isUsers) this.#shedder ??= new LoadShedder(); // HQ4
   }
 
   /** Call it after `add` for a new call, which may overtake the others, have filled the queue, or find a limit ended. */
   arrived(call: Call): void {
-    if (this.#isFull || this.#needsNoLease(call) || (this.#late !== null && this.freeSlots > 0)) this.pump();
+    const mayHaveSlot = this.#late !== null && this.freeSlots > 0;
+    if (this.#isFull || this.#needsNoLease(call) || mayHaveSlot || this.#isLimited) this.pump();
   }
 
   delete(entry: Entry): void {
-    this.#waiting.delete(entry.id);
+    if (this.#waiting.delete(entry.id)) this.#countWaiting(entry, -1);
+  }
+
+  #countWaiting({ call }: Entry, change: 1 | -1): void {
+    const limit = this.#limitOf(call);
+    if (limit !== undefined) limit.waiting += change;
   }
 
   /** Learns from the outcome of a call that has been in the queue. */
@@ -137,9 +187,24 @@ export class HandlerQueue<Entry extends QueuedCall> {
 
   /** Learns from a handler that has returned a result. Call it before the handler's slot is freed. */
   succeeded(entry: Entry, hasCallEnded: boolean): void {
-    if (!this.#isUsers || (this.#busy <= 1 && !hasCallEnded && this.#late === null)) return;
-    const { name, timeoutMs } = entry;
+    const isTelling = this.#isUsers && (this.#busy > 1 || hasCallEnded || this.#late !== null);
+    if (!isTelling && entry.run === null) return;
     const nowMs = this.#core.now();
+    if (entry.run !== null) {
+      const isAnswer = !hasCallEnded && nowMs < entry.deadlineAtMs;
+      if (isAnswer) this.#limits?.answered(entry, entry.run, startOf(entry), nowMs);
+      else this.#limits?.unanswered(entry, entry.run, false, startOf(entry), nowMs);
+    }
+    if (isTelling) this.#noteSuccess(entry, nowMs);
+  }
+
+  /** Learns from a handler that has thrown. Call it before the handler's slot is freed. */
+  failed(entry: Entry): void {
+    if (entry.run !== null) this.#limits?.unanswered(entry, entry.run, true, startOf(entry), this.#core.now());
+  }
+
+  #noteSuccess(entry: Entry, nowMs: number): void {
+    const { name, timeoutMs } = entry;
     // While handlers compute, no timer ends their calls.
     const isOverdue = nowMs >= entry.deadlineAtMs;
     if (!isOverdue) (this.#wereInTime ??= new Set()).add(name);
@@ -165,6 +230,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
   /** Starts the calls that can start. A handler that ends at once leaves the next call to the loop that is running. */
   pump(): void {
     if (this.size === 0 || this.#isPumping) return;
+    if (this.#contenders === 0 && this.#limits?.isAnyCrowded !== true) return;
     this.#isPumping = true;
     try {
       this.#startWaiting();
@@ -179,8 +245,11 @@ export class HandlerQueue<Entry extends QueuedCall> {
     for (const entry of this.#waiting.values()) {
       const { call } = entry;
       const nowMs = this.#core.now();
+      const limit = this.#limitOf(call);
       if (entry.deadlineAtMs <= nowMs) this.#port.finish(entry, EXPIRED);
-      else if (this.#canSpareCall && this.#isHopeless(entry, nowMs)) this.#skip(entry);
+      else if (limit?.skips(entry.deadlineAtMs - nowMs) === true) this.#skip(entry);
+      else if (isReached(limit)) continue; // HQ1
+      else if (this.#canSpareCall(limit) && this.#isHopeless(entry, nowMs)) this.#skip(entry);
       else if (!this.#hasSlot(call) || (!call.urgent && this.#yields(nowMs))) {
         if (!this.#hasUrgent) return; // HQ1
         isUrgentLeft ||= call.urgent;
@@ -192,6 +261,11 @@ export class HandlerQueue<Entry extends QueuedCall> {
       }
     }
     this.#hasUrgent = isUrgentLeft;
+  }
+
+  /** Returns the limit of the call's operation, if one is in force and applies to the call. */
+  #limitOf({ name, urgent }: Call): OperationLimit | undefined {
+    return this.#isLimited && !urgent ? this.#limits?.get(name) : undefined;
   }
 
   #isHopeless(entry: Entry, nowMs: number): boolean {
@@ -218,10 +292,11 @@ export class HandlerQueue<Entry extends QueuedCall> {
   }
 
   /** Behind a full queue, more calls wait for credit. Handlers that compute share one event loop, as if it were one slot. */
-  get #canSpareCall(): boolean {
+  #canSpareCall(limit: OperationLimit | undefined): boolean {
     const { freeSlots } = this;
     if (freeSlots === 0) return this.#isFull;
-    return this.size > (this.#isYielding ? 1 : freeSlots); // HQ2
+    const slots = this.#isYielding ? 1 : freeSlots;
+    return limit === undefined ? this.#contenders > slots : limit.waiting > Math.min(slots, limit.free); // HQ2
   }
 
   #hasSlot({ urgent }: Call): boolean {
@@ -259,8 +334,14 @@ export class HandlerQueue<Entry extends QueuedCall> {
   }
 
   #noteOverload(name: string): void {
-    noteOverload(this.#core, { target: this.#core.path, name, remedy: this.#late?.remedy ?? RAISE_CONCURRENCY });
+    if (this.#limits?.get(name)?.isInDoubt === true) return;
+    const remedy = this.#limits?.remedy(name) ?? this.#late?.remedy ?? RAISE_CONCURRENCY;
+    noteOverload(this.#core, { target: this.#core.path, name, remedy });
   }
+}
+
+function isReached(limit: OperationLimit | undefined): boolean {
+  return limit !== undefined && limit.free <= 0;
 }
 
 /** A call that has not waited started when it arrived. */

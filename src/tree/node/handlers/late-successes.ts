@@ -7,9 +7,9 @@ import type { NodeCore } from "../core/core.js";
 import { noteOverload } from "../core/overload.js";
 import { SlotLimit, type Success } from "./slot-limit.js";
 
-const SPREAD = "spread the calls over more processes, or call less often";
-const LONGER_TIMEOUT = "give them a longer timeoutMs";
-const SET_CONCURRENCY = "set its concurrency to what their bottleneck can serve at once";
+export const SPREAD = "spread the calls over more processes, or call less often";
+export const LONGER_TIMEOUT = "give them a longer timeoutMs";
+export const SET_CONCURRENCY = "set its concurrency to what their bottleneck can serve at once";
 export const RAISE_CONCURRENCY: string = `raise its concurrency, ${SPREAD}`;
 
 /** The suggested number aims at handlers that take this share of their timeout. */
@@ -20,8 +20,8 @@ const ADVICE_TIMEOUTS = 3;
 
 const byCore = new WeakMap<NodeCore, LateSuccesses[]>();
 
-/** Returns how many handlers the node runs at once: its `concurrency`, or the lowest limit that it has found. */
-export function concurrencyOf(core: NodeCore): number {
+/** Returns the node's `concurrency`, or the lowest limit that late successes have set. */
+export function lowestSlotLimit(core: NodeCore): number {
   for (const each of byCore.get(core) ?? []) each.expire(core.now());
   return Math.min(core.options.concurrency, ...(byCore.get(core) ?? []).map(({ slots }) => slots));
 }

@@ -1,0 +1,134 @@
+/**
+ * Limits the handlers of one operation while they fail at their deadline. Handlers that obey their signal never succeed
+ * late, so `SlotLimit` learns nothing from them, and each would get its connection just before it gives up.
+ *
+ * A handler is _late_ if it ends at or after its deadline. A _sign_ of a queue is four late handlers in a row that no
+ * younger one has overtaken. `OperationLoad` defines answers and the rate.
+ *
+ * OL1. A limit begins at a sign that consists of failures, if so many handlers run that they must be in a queue.
+ * OL2. The first limit is what the rate finishes in a third of a timeout. Another sign without an answer makes it two.
+ *      A third shows that no limit helps: it ends, and stays away for as long as nothing has been answered.
+ * OL3. Answers steer the limit, so that a handler takes a quarter of the way from their lowest mean to the timeout.
+ * OL4. Only as many calls wait as can start in time. The oldest are skipped, unless they have much time left.
+ * OL5. The limit ends when it has not been reached for a timeout.
+ */
+import { OperationLoad, type Place } from "./operation-load.js";
+
+export interface Run extends Place {
+  readonly limit: OperationLimit;
+}
+
+const LATE_IN_A_ROW = 4;
+const SLOTS_MIN = 2;
+const FIRST_SHARE = 0.35;
+const AIM_SHARE = 0.25;
+/** In usual timeouts: how long the lowest mean counts, and how much time spares a waiting call. */
+const LOWEST_TIMEOUTS = 20;
+const SPARED_TIMEOUTS = 1.5;
+
+export class OperationLimit {
+  /** Infinity while there is no limit. */
+  value = Infinity;
+  /** The calls that wait. The queue counts them only while there is a limit. */
+  waiting = 0;
+  readonly load: OperationLoad = new OperationLoad();
+  #lateInARow = 0;
+  #signsInARow = 0;
+  /** Handlers up to this number started before the latest sign, and say nothing about the limit that followed it. */
+  #lastBeforeSign = 0;
+  #lowestMs = 0;
+  #lowestAtMs = -Infinity;
+  #answeredAtMs = 0;
+  #reachedAtMs = 0;
+  #pausedUntilMs = -Infinity;
+
+  /** How many more handlers may start. */
+  get free(): number {
+    return this.value - this.load.running;
+  }
+
+  /** The first limit of OL2. */
+  get fitting(): number {
+    return Math.max(SLOTS_MIN, Math.ceil(this.load.rate * FIRST_SHARE * this.load.usualTimeoutMs));
+  }
+
+  /** Whether nothing has been answered since the latest sign, so that the dependency may as well hang. */
+  get isInDoubt(): boolean {
+    return this.#signsInARow > 0;
+  }
+
+  /** Whether the waiting calls would need over half of the time that a handler leaves of its timeout. */
+  get isCrowded(): boolean {
+    return this.waiting > Math.max(1, (this.value * (this.load.usualTimeoutMs / this.#aimMs - 1)) / 2);
+  }
+
+  get #aimMs(): number {
+    return this.#lowestMs + AIM_SHARE * (this.load.usualTimeoutMs - this.#lowestMs);
+  }
+
+  /** Decides whether to reject a waiting call. Ask for the oldest first. */
+  skips(leftMs: number): boolean {
+    return this.isCrowded && leftMs <= SPARED_TIMEOUTS * this.load.usualTimeoutMs; // OL4
+  }
+
+  /** Call it before a handler starts or frees its slot. */
+  expire(nowMs: number): void {
+    if (this.free <= 0) this.#reachedAtMs = nowMs;
+    else if (nowMs - this.#reachedAtMs > this.load.usualTimeoutMs) this.value = Infinity; // OL5
+  }
+
+  start(timeoutMs: number): Run {
+    const { load } = this;
+    // Under a limit, calls with long timeouts start more often than they are made.
+    if (this.value === Infinity) load.followTimeout(timeoutMs);
+    load.started += 1;
+    load.running += 1;
+    return { limit: this, number: load.started, running: load.running };
+  }
+
+  answered(run: Run, ranMs: number, nowMs: number): void {
+    if (run.number <= this.#lastBeforeSign) return;
+    this.load.answered(run, ranMs);
+    this.#answeredAtMs = nowMs;
+    this.#lateInARow = 0;
+    this.#signsInARow = 0;
+    if (this.value !== Infinity) this.#steer(ranMs, nowMs);
+  }
+
+  /** Notes a late handler that had `hadMs` from its start to its deadline. */
+  late(run: Run, hasFailed: boolean, hadMs: number, nowMs: number): void {
+    if (this.value === Infinity && !hasFailed) return; // OL1
+    if (run.number <= this.#lastBeforeSign || !this.load.mayHaveQueued(run)) return;
+    this.#lateInARow += 1;
+    if (this.#lateInARow < Math.min(LATE_IN_A_ROW, this.value)) return;
+    if (this.value === Infinity) {
+      if (nowMs < this.#pausedUntilMs || this.load.excess(hadMs) < 1) return; // OL1
+      this.#signsInARow = 0;
+    }
+    this.#cut(nowMs);
+  }
+
+  /** OL2 */
+  #cut(nowMs: number): void {
+    const first = Math.max(SLOTS_MIN, Math.min(Math.ceil(this.value / 2), this.fitting));
+    this.value = [first, SLOTS_MIN][this.#signsInARow] ?? Infinity;
+    if (this.value === Infinity) this.#pausedUntilMs = nowMs + (nowMs - this.#answeredAtMs);
+    this.#signsInARow += 1;
+    this.#lateInARow = 0;
+    this.#lastBeforeSign = this.load.started;
+    this.#reachedAtMs = nowMs;
+    this.#lowestMs = 0;
+    this.#lowestAtMs = -Infinity;
+  }
+
+  /** OL3 */
+  #steer(ranMs: number, nowMs: number): void {
+    const { meanMs, rate, usualTimeoutMs } = this.load;
+    if (meanMs < this.#lowestMs || nowMs - this.#lowestAtMs > LOWEST_TIMEOUTS * usualTimeoutMs) {
+      this.#lowestMs = Math.min(meanMs, usualTimeoutMs);
+      this.#lowestAtMs = nowMs;
+    }
+    const aimed = Math.max(SLOTS_MIN, Math.ceil(rate * this.#aimMs));
+    this.value = ranMs < this.#aimMs ? Math.max(this.value, aimed) : Math.min(this.value, aimed);
+  }
+}
