@@ -2,11 +2,12 @@
  * A set of `concurrency` slots, and the calls that wait for one. An executor has one queue for the user's handlers and
  * one for the library's, so that neither holds up the other. Nested calls have further ones.
  *
- * HQ1. Calls start in the order of their arrival. Only urgent calls, and those that need no lease, may overtake. Calls
- *      that wait for the limit of their operation hold up no other operation.
+ * HQ1. Calls start in the order of their arrival. Only urgent calls, and those that need no lease, may overtake.
  * HQ2. A call is skipped only while enough others wait to fill the free slots, or those of its operation.
  * HQ3. Yielding rejects no call: a full queue starts handlers however long the event-loop iteration has grown.
  * HQ4. The library's calls neither yield nor are skipped. They renew leases, and some take long on purpose.
+ * HQ5. A call that waits for the limit of its operation is _blocked_, and holds up no other operation. One caller's calls
+ *      still start in order: before a later one starts, a blocked one is skipped, or started if the limit spares it.
  */
 import { afterYield, mustYield } from "../../../base/time/yielding.js";
 import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
@@ -16,6 +17,7 @@ import { Registry } from "../../calls/registry.js";
 import { isReservedName } from "../../protocol/direct.js";
 import type { NodeCore } from "../core/core.js";
 import { noteOverload } from "../core/overload.js";
+import { BlockedCalls } from "./blocked-calls.js";
 import { LateSuccesses, RAISE_CONCURRENCY } from "./late-successes.js";
 import type { OperationLimit, Run } from "./operation-limit.js";
 import { OperationLimits } from "./operation-limits.js";
@@ -94,7 +96,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
     return this.#limits !== null && this.#limits.isAnyInForce;
   }
 
-  /** The waiting calls, without those whose operations have reached their limits. */
+  /** The waiting calls that are not blocked. */
   get #contenders(): number {
     return this.#isLimited ? this.size - (this.#limits?.blockedCalls ?? 0) : this.size;
   }
@@ -145,9 +147,9 @@ export class HandlerQueue<Entry extends QueuedCall> {
     this.#late?.expire(nowMs);
     this.#limits?.expire(nowMs);
     if (call.urgent) return this.#hasSlot(call) && this.#hasLease(call, nowMs);
-    if (this.#contenders > 0 || isReached(this.#limitOf(call))) return false; // HQ1
+    if (this.size > 0 || isReached(this.#limitOf(call))) return false;
     if (!this.#hasSlot(call) || !this.#hasLease(call, nowMs) || this.#yields(nowMs)) return false;
-    if (this.size === 0) this.#shedder?.caughtUp();
+    this.#shedder?.caughtUp();
     return true;
   }
 
@@ -242,25 +244,41 @@ export class HandlerQueue<Entry extends QueuedCall> {
   #startWaiting(): void {
     const { supervision, autonomous } = this.#core.options;
     let isUrgentLeft = false;
+    let blocked: BlockedCalls<Entry> | null = null;
     for (const entry of this.#waiting.values()) {
       const { call } = entry;
       const nowMs = this.#core.now();
       const limit = this.#limitOf(call);
       if (entry.deadlineAtMs <= nowMs) this.#port.finish(entry, EXPIRED);
       else if (limit?.skips(entry.deadlineAtMs - nowMs) === true) this.#skip(entry);
-      else if (isReached(limit)) continue; // HQ1
+      else if (isReached(limit)) (blocked ??= new BlockedCalls(this.#core)).add(entry); // HQ5
       else if (this.#canSpareCall(limit) && this.#isHopeless(entry, nowMs)) this.#skip(entry);
       else if (!this.#hasSlot(call) || (!call.urgent && this.#yields(nowMs))) {
         if (!this.#hasUrgent) return; // HQ1
         isUrgentLeft ||= call.urgent;
-      } else if (this.#hasLease(call, nowMs)) this.#start(entry, nowMs);
-      else {
+      } else if (this.#hasLease(call, nowMs)) {
+        if (blocked === null || call.urgent) this.#start(entry, nowMs);
+        else if (!this.#startAfter(blocked.takeBefore(entry), entry) && !this.#hasUrgent) return;
+      } else {
         if (!supervision.isOfReplica && !autonomous) return this.#refuseDirect(this.#waiting.values());
         this.#refuseDirect([entry]);
         isUrgentLeft ||= call.urgent;
       }
     }
     this.#hasUrgent = isUrgentLeft;
+  }
+
+  /** Starts a call after the blocked ones of its caller (HQ5). Returns false if one of them has to wait after all. */
+  #startAfter(blocked: readonly Entry[], last: Entry): boolean {
+    for (const entry of [...blocked, last]) {
+      if (this.#waiting.get(entry.id) !== entry) continue;
+      const nowMs = this.#core.now();
+      const isSkipped = entry !== last && this.#limitOf(entry.call)?.spares(entry.deadlineAtMs - nowMs) === false;
+      if (isSkipped) this.#skip(entry);
+      else if (!this.#hasSlot(entry.call) || this.#yields(nowMs)) return false;
+      else this.#start(entry, nowMs);
+    }
+    return true;
   }
 
   /** Returns the limit of the call's operation, if one is in force and applies to the call. */

@@ -68,7 +68,11 @@ export class OperationLimit {
 
   /** Decides whether to reject a waiting call. Ask for the oldest first. */
   skips(leftMs: number): boolean {
-    return this.isCrowded && leftMs <= SPARED_TIMEOUTS * this.load.usualTimeoutMs; // OL4
+    return this.isCrowded && !this.spares(leftMs); // OL4
+  }
+
+  spares(leftMs: number): boolean {
+    return leftMs > SPARED_TIMEOUTS * this.load.usualTimeoutMs;
   }
 
   /** Call it before a handler starts or frees its slot. */
