@@ -45,7 +45,7 @@ export const METRICS = {
   "nodes.disconnected": gauge("Nodes in this process whose transport is down."),
   "handlers.running": gauge("Handlers of calls that run."),
   "handlers.queued": gauge("Calls that wait for a handler."),
-  "handlers.limit": gauge("Handlers that may run at once: the concurrency, or a limit that the node has found."),
+  "handlers.limit": gauge("Handlers that may run at once: the concurrency, or the lowest limit that was found."),
   "handlers.abandoned": gauge("Tasks, steps and invocations that still run after their grace period.", "kind", "name"),
   "actor.calls.pending": gauge("Calls of this node that wait for durable or live actors.", "name"),
   "live.actors": gauge("Live actors in this process.", "name"),

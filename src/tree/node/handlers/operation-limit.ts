@@ -6,9 +6,11 @@
  * younger one has overtaken. `OperationLoad` defines answers and the rate.
  *
  * OL1. A limit begins at a sign that consists of failures, if so many handlers run that they must be in a queue.
- * OL2. The first limit is what the rate finishes in a third of a timeout. Another sign without an answer makes it two.
- *      A third shows that no limit helps: it ends, and stays away for as long as nothing has been answered.
+ * OL2. The first limit is what the rate finishes in a third of a timeout. Another sign makes it two. A third shows that
+ *      no limit helps: it ends, and stays away for as long as the trouble has lasted. Only an answer that comes two
+ *      timeouts after a sign restarts this count, because long polls are also answered now and then.
  * OL3. Answers steer the limit, so that a handler takes a quarter of the way from their lowest mean to the timeout.
+ *      Each adds at most one slot, because the first answers after a sign overstate the rate.
  * OL4. Only as many calls wait as can start in time. The oldest are skipped, unless they have much time left.
  * OL5. The limit ends when it has not been reached for a timeout.
  */
@@ -22,7 +24,8 @@ const LATE_IN_A_ROW = 4;
 const SLOTS_MIN = 2;
 const FIRST_SHARE = 0.35;
 const AIM_SHARE = 0.25;
-/** In usual timeouts: how long the lowest mean counts, and how much time spares a waiting call. */
+/** In usual timeouts: how long a sign and the lowest mean count, and how much time left spares a waiting call. */
+const SIGN_TIMEOUTS = 2;
 const LOWEST_TIMEOUTS = 20;
 const SPARED_TIMEOUTS = 1.5;
 
@@ -38,7 +41,8 @@ export class OperationLimit {
   #lastBeforeSign = 0;
   #lowestMs = 0;
   #lowestAtMs = -Infinity;
-  #answeredAtMs = 0;
+  #signAtMs = -Infinity;
+  #provenAtMs = 0;
   #reachedAtMs = 0;
   #pausedUntilMs = -Infinity;
 
@@ -52,7 +56,7 @@ export class OperationLimit {
     return Math.max(SLOTS_MIN, Math.ceil(this.load.rate * FIRST_SHARE * this.load.usualTimeoutMs));
   }
 
-  /** Whether nothing has been answered since the latest sign, so that the dependency may as well hang. */
+  /** Whether the limit has yet to show that it helps. Until then, the dependency may as well hang. */
   get isInDoubt(): boolean {
     return this.#signsInARow > 0;
   }
@@ -93,9 +97,11 @@ export class OperationLimit {
   answered(run: Run, ranMs: number, nowMs: number): void {
     if (run.number <= this.#lastBeforeSign) return;
     this.load.answered(run, ranMs);
-    this.#answeredAtMs = nowMs;
     this.#lateInARow = 0;
-    this.#signsInARow = 0;
+    if (nowMs - this.#signAtMs >= SIGN_TIMEOUTS * this.load.usualTimeoutMs) {
+      this.#signsInARow = 0;
+      this.#provenAtMs = nowMs;
+    }
     if (this.value !== Infinity) this.#steer(ranMs, nowMs);
   }
 
@@ -116,13 +122,15 @@ export class OperationLimit {
   #cut(nowMs: number): void {
     const first = Math.max(SLOTS_MIN, Math.min(Math.ceil(this.value / 2), this.fitting));
     this.value = [first, SLOTS_MIN][this.#signsInARow] ?? Infinity;
-    if (this.value === Infinity) this.#pausedUntilMs = nowMs + (nowMs - this.#answeredAtMs);
+    if (this.value === Infinity) this.#pausedUntilMs = nowMs + (nowMs - this.#provenAtMs);
     this.#signsInARow += 1;
+    this.#signAtMs = nowMs;
     this.#lateInARow = 0;
     this.#lastBeforeSign = this.load.started;
     this.#reachedAtMs = nowMs;
     this.#lowestMs = 0;
     this.#lowestAtMs = -Infinity;
+    this.load.restartMeans();
   }
 
   /** OL3 */
@@ -133,6 +141,7 @@ export class OperationLimit {
       this.#lowestAtMs = nowMs;
     }
     const aimed = Math.max(SLOTS_MIN, Math.ceil(rate * this.#aimMs));
-    this.value = ranMs < this.#aimMs ? Math.max(this.value, aimed) : Math.min(this.value, aimed);
+    if (ranMs >= this.#aimMs) this.value = Math.min(this.value, aimed);
+    else if (aimed > this.value) this.value += 1;
   }
 }

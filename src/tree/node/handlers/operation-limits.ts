@@ -98,7 +98,7 @@ export class OperationLimits {
       limit.late(run, hasFailed, hadMs, nowMs);
       this.#enforce(call.name, limit);
     }
-    // A limit that has brought no answer shows that the failures come from no queue.
+    // A limit that has not helped shows that the failures come from no queue.
     if (limit.value !== Infinity || (hasFailed && limit.isInDoubt)) return;
     if (this.#queueOf(call.name, limit).late(run, hasFailed, hadMs, nowMs)) this.#port.lost(call.name);
   }

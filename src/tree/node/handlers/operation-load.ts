@@ -37,7 +37,7 @@ export class OperationLoad {
   #meanRunning = 0;
   #samples = 0;
   #latestMs = 0;
-  #youngestAnswered = 0;
+  #youngestAnswered: Place = { number: 0, running: 0 };
 
   /** Answers in a millisecond. */
   get rate(): number {
@@ -53,22 +53,29 @@ export class OperationLoad {
     this.usualTimeoutMs = Math.min(usualMs * TIMEOUT_STEP, Math.max(usualMs / TIMEOUT_STEP, timeoutMs));
   }
 
-  answered({ number, running }: Place, ranMs: number): void {
+  /** Lets the next answer replace the means. */
+  restartMeans(): void {
+    this.#samples = 0;
+  }
+
+  answered(place: Place, ranMs: number): void {
     this.#samples = Math.min(this.#samples + 1, SAMPLES_MAX);
-    this.#meanRunning += (running - this.#meanRunning) / this.#samples;
+    this.#meanRunning += (place.running - this.#meanRunning) / this.#samples;
     this.meanMs += (ranMs - this.meanMs) / this.#samples;
     this.#latestMs = ranMs;
-    this.#youngestAnswered = Math.max(this.#youngestAnswered, number);
+    if (place.number > this.#youngestAnswered.number) this.#youngestAnswered = place;
   }
 
   /** Whether a queue can explain why this handler was not answered. An operation that has never answered shows none. */
   mayHaveQueued({ number }: Place): boolean {
-    return this.#samples > 0 && number > this.#youngestAnswered; // OLD1
+    return this.#youngestAnswered.number > 0 && number > this.#youngestAnswered.number; // OLD1
   }
 
-  /** The running handlers, as a multiple of the number that shows a queue. `hadMs` is the time that a lost one had. */
+  /** The handlers beside a lost one that had `hadMs`, as a multiple of the number that shows a queue. */
   excess(hadMs: number): number {
-    const finished = this.rate * Math.max(hadMs, this.usualTimeoutMs); // OLD2
-    return this.running / (this.wasQuick ? EXCESS_AFTER_QUICK * finished : finished); // OLD3
+    // Of polls that start together, only the youngest has seen how many they are.
+    const rate = Math.max(this.#meanRunning, this.#youngestAnswered.running) / Math.max(1, this.meanMs);
+    const finished = rate * Math.max(hadMs, this.usualTimeoutMs); // OLD2
+    return (this.running - 1) / (this.wasQuick ? EXCESS_AFTER_QUICK * finished : finished); // OLD3
   }
 }

@@ -23,7 +23,7 @@ export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" |
   readonly failure: string | null;
   /** Null unless it is held. */
   readonly hold: NodeHold | null;
-  /** Handlers of commands that may run at one time; null for any number. */
+  /** Handlers of commands that may run at one time, or the lowest limit of an operation; null for any number. */
   readonly concurrency: number | null;
   /** It is the node of a pool: its children are the members. */
   readonly pool: boolean;
