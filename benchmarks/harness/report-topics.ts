@@ -31,6 +31,11 @@ function withDefaultOptions(label: string, load: number, handlers = "shared conn
   return [label, rowOf("fractal-tree"), peers];
 }
 
+function withSignal(label: string, load: number): Figure {
+  const rowOf = (handlers: string): string => `fractal-tree, ${handlers}, ${goodputCase(load)}`;
+  return [label, rowOf("obey their signal"), { "on a `pg` pool": rowOf("obey their signal on a pg pool") }];
+}
+
 const OVERLOADED_PEERS = ["Moleculer", "Moleculer with a queue of 20", "NATS queue group"];
 
 /** A reading of `startApp`, compared with the same reading of other variants, by their labels. */
@@ -570,7 +575,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "overload",
         method:
-          "Calls arrive at a fixed multiple of the capacity, and have a deadline of 1 s. With default options, each service has a process of its own, and the 8 s after the first 15 s count. Its handlers share ten connections for 100 ms each, or await and then block the event loop for 20 ms. In the other rows and the picture, the concurrency is sized by hand to the capacity. There, calls arrive for 12 s, of which the last 8 s count, and then at 0.7 times for up to 20 s. A recovery near 19 deadlines therefore means that the service did not recover. Each service has four slots, handlers that wait for 100 ms, and room for 1,024 waiting calls; Moleculer uses its bulkhead. Its queue of 20 is sized by hand to fit the deadline. With random durations the capacity follows from their mean, so a share can slightly exceed 100%. Calls cross a NATS server, with all nodes in one process. The actor is a live actor, and the runs are stored in memory and have no deadline. Their capacity counts only their two steps of 250 ms, although a run also holds its slot while it is loaded and stored.",
+          "Calls arrive at a fixed multiple of the capacity, and have a deadline of 1 s. With default options, each service has a process of its own, and the 8 s after the first 15 s count. Its handlers share ten connections for 100 ms each, or await and then block the event loop for 20 ms. For handlers that obey their signal, the 8 s after the first 3 s count. In the other rows and the picture, the concurrency is sized by hand to the capacity. There, calls arrive for 12 s, of which the last 8 s count, and then at 0.7 times for up to 20 s. A recovery near 19 deadlines therefore means that the service did not recover. Each service has four slots, handlers that wait for 100 ms, and room for 1,024 waiting calls; Moleculer uses its bulkhead. Its queue of 20 is sized by hand to fit the deadline. With random durations the capacity follows from their mean, so a share can slightly exceed 100%. Calls cross a NATS server, with all nodes in one process. The actor is a live actor, and the runs are stored in memory and have no deadline. Their capacity counts only their two steps of 250 ms, although a run also holds its slot while it is loaded and stored.",
         picture: {
           description: "Answers in time against the offered load, with a concurrency sized by hand",
           draw: toCurve,
@@ -580,6 +585,8 @@ export const TOPICS: readonly Topic[] = [
           withDefaultOptions("The same at five times", 5),
           withDefaultOptions("Default options: handlers that await and then compute, at twice", 2, "await and compute"),
           withDefaultOptions("The same at five times", 5, "await and compute"),
+          withSignal("Default options: handlers that obey their signal, at twice", 2),
+          withSignal("The same at five times", 5),
           underOverload(
             "Sized by hand: answers in time through three levels, at twice the capacity",
             goodputCase(2),

@@ -1,13 +1,14 @@
 /** A process that serves the operation `work` with its library's default options. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
-import { createNode } from "fractal-tree";
+import { type Commands, createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { programInput, reportToParent } from "../harness/child-process.js";
 import { createBroker } from "../peers/moleculer.js";
 import { COMPUTE_MS, CONNECTIONS, QUERY_MS, type ServerInput } from "./default-services.js";
+import { queryOnPgPool, queryOnTimers } from "./signal-queries.js";
 
-const { servers, name, library, handlers } = programInput() as ServerInput;
+const { servers, name, library, handlers, connectionString } = programInput() as ServerInput;
 const connections: Promise<unknown>[] = Array.from({ length: CONNECTIONS }, () => Promise.resolve());
 let turn = 0;
 
@@ -27,6 +28,12 @@ async function compute(): Promise<void> {
 
 const work = handlers === "shared connections" ? query : compute;
 
+function treeCommands(): Commands {
+  if (handlers === "obey their signal") return { work: queryOnTimers() };
+  if (handlers === "obey their signal on a pg pool") return { work: queryOnPgPool(connectionString) };
+  return { work };
+}
+
 if (library === "Moleculer") {
   const broker = createBroker(servers, "server", { namespace: name });
   broker.createService({ name: "search", actions: { work } });
@@ -37,6 +44,6 @@ if (library === "Moleculer") {
   await connection.flush();
 } else {
   const transport = await connectNats({ servers, tree: name });
-  await createNode({ path: "shop.search", transport, commands: { work }, logger: "silent" }).start();
+  await createNode({ path: "shop.search", transport, commands: treeCommands(), logger: "silent" }).start();
 }
 reportToParent({});

@@ -15,11 +15,18 @@ export const CAPACITIES = {
   "shared connections": (CONNECTIONS * 1_000) / QUERY_MS,
   "await and compute": 1_000 / COMPUTE_MS,
 };
+/** Handlers that fail once their call has timed out. The peers give a handler no signal. */
+export const CAPACITIES_WITH_SIGNAL = {
+  "obey their signal": CAPACITIES["shared connections"],
+  "obey their signal on a pg pool": CAPACITIES["shared connections"],
+};
 export const CALLERS = { "fractal-tree": treeCaller, Moleculer: moleculerCaller, "NATS queue group": natsCaller };
 
 export interface ServerInput extends Place {
   readonly library: keyof typeof CALLERS;
-  readonly handlers: keyof typeof CAPACITIES;
+  readonly handlers: keyof typeof CAPACITIES | keyof typeof CAPACITIES_WITH_SIGNAL;
+  /** Of the database behind a `pg` pool. */
+  readonly connectionString?: string;
 }
 
 type Caller = Pick<Service, "call" | typeof Symbol.asyncDispose>;
@@ -28,7 +35,8 @@ export async function withDefaults(input: ServerInput): Promise<Service> {
   const server = forkProgram(new URL("default-server.ts", import.meta.url), input);
   await server.message();
   const caller = await CALLERS[input.library](input);
-  const limits = { capacityPerSecond: CAPACITIES[input.handlers], deadlineMs: DEADLINE_MS };
+  const capacityPerSecond = { ...CAPACITIES, ...CAPACITIES_WITH_SIGNAL }[input.handlers];
+  const limits = { capacityPerSecond, deadlineMs: DEADLINE_MS };
   return { ...limits, call: caller.call, ...together(server, caller) };
 }
 

@@ -1,13 +1,22 @@
 /** How much a service still answers when callers ask more than it can do, and how soon it recovers. */
 import { startNatsServer } from "../../test/support/nats-server.js";
+import { findPostgres, startPostgres } from "../../test/support/postgres.js";
 import type { Bench, Goal, Reading } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 import { goodputCase, LOADS } from "./curve.js";
-import { CALLERS, CAPACITIES, type ServerInput, withDefaults } from "./default-services.js";
+import { CALLERS, CAPACITIES, CAPACITIES_WITH_SIGNAL, type ServerInput, withDefaults } from "./default-services.js";
 import { type Phases, runTrial, type Service } from "./open-loop.js";
 import { moleculer, queueGroup } from "./peer-services.js";
-import { HANDLER_MS, hotActor, type Place, poolOfMembers, runsWithChild, threeLevels } from "./services.js";
+import {
+  DEADLINE_MS,
+  HANDLER_MS,
+  hotActor,
+  type Place,
+  poolOfMembers,
+  runsWithChild,
+  threeLevels,
+} from "./services.js";
 
 type Start = (place: Place) => Promise<Service>;
 
@@ -29,6 +38,7 @@ const PEERS: Readonly<Record<string, Start>> = {
 const FULL: Phases = { rampMs: 4_000, countedMs: 8_000, recoveryMaxMs: 20_000 };
 /** A node needs some timeouts to find its limit. */
 const WITH_DEFAULTS: Phases = { rampMs: 15_000, countedMs: 8_000, recoveryMaxMs: 0 };
+const WITH_SIGNAL: Phases = { rampMs: 3 * DEADLINE_MS, countedMs: 8_000, recoveryMaxMs: 0 };
 const SMOKE: Phases = { rampMs: 0, countedMs: 300, recoveryMaxMs: 100 };
 
 const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
@@ -43,11 +53,15 @@ export const overload: Bench = {
   warmUps: 0,
   long: { runs: 3 },
   baseline: null,
-  parts: ["defaults", "sized"],
+  parts: ["defaults", "signal", "sized"],
   goals: {
     [`fractal-tree, shared connections, ${goodputCase(2)}`]: atLeast(90),
     [`fractal-tree, shared connections, ${goodputCase(5)}`]: atLeast(90),
     [`fractal-tree, await and compute, ${goodputCase(2)}`]: atLeast(70),
+    [`fractal-tree, obey their signal, ${goodputCase(2)}`]: atLeast(90),
+    [`fractal-tree, obey their signal, ${goodputCase(5)}`]: atLeast(90),
+    [`fractal-tree, obey their signal on a pg pool, ${goodputCase(2)}`]: atLeast(90),
+    [`fractal-tree, obey their signal on a pg pool, ${goodputCase(5)}`]: atLeast(90),
     [`three levels, ${goodputCase(2)}`]: atLeast(90),
     [`three levels, ${goodputCase(5)}`]: atLeast(90),
     [`varying durations, ${goodputCase(2)}`]: atLeast(70),
@@ -60,9 +74,15 @@ export const overload: Bench = {
   async stage({ length, peers, part }, measure) {
     if (peers) await installPeers();
     await using server = await startNatsServer();
-    if (part !== "sized") await measure(defaultVariants(server.url, peers, length === "smoke" ? SMOKE : WITH_DEFAULTS));
-    if (part === "defaults") return;
-    const phases = length === "smoke" ? SMOKE : FULL;
+    const includes = (name: string): boolean => (part ?? name) === name;
+    const orSmoke = (full: Phases): Phases => (length === "smoke" ? SMOKE : full);
+    if (includes("defaults")) await measure(defaultVariants(server.url, peers, orSmoke(WITH_DEFAULTS)));
+    if (includes("signal")) {
+      await using postgres = await startPostgres(await findPostgres());
+      await measure(signalVariants(server.url, postgres.connectionString, orSmoke(WITH_SIGNAL)));
+    }
+    if (!includes("sized")) return;
+    const phases = orSmoke(FULL);
     const variants = Object.entries({ ...OURS, ...(peers && PEERS) });
     await measure(
       variants.map(([variant, start]) => ({ variant, measure: () => atAllLoads(start, server.url, phases) })),
@@ -72,20 +92,28 @@ export const overload: Bench = {
 
 function defaultVariants(servers: string, hasPeers: boolean, phases: Phases) {
   const libraries = (hasPeers ? Object.keys(CALLERS) : ["fractal-tree"]) as ServerInput["library"][];
-  const atTwoLoads = async (input: Omit<ServerInput, "name">): Promise<Reading[]> => {
-    const at = async (load: number): Promise<Reading> => {
-      await using service = await withDefaults({ ...input, name: `s${++services}` });
-      const { goodput } = await runTrial(service, load, phases);
-      return { case: goodputCase(load), unit: "%", value: 100 * goodput };
-    };
-    return await Promise.all([at(2), at(5)]);
-  };
   return (Object.keys(CAPACITIES) as ServerInput["handlers"][]).flatMap((handlers) =>
     libraries.map((library) => ({
       variant: `${library}, ${handlers}`,
-      measure: () => atTwoLoads({ servers, library, handlers }),
+      measure: () => atTwoLoads({ servers, library, handlers }, phases),
     })),
   );
+}
+
+function signalVariants(servers: string, connectionString: string, phases: Phases) {
+  return (Object.keys(CAPACITIES_WITH_SIGNAL) as ServerInput["handlers"][]).map((handlers) => ({
+    variant: `fractal-tree, ${handlers}`,
+    measure: () => atTwoLoads({ servers, library: "fractal-tree", handlers, connectionString }, phases),
+  }));
+}
+
+async function atTwoLoads(input: Omit<ServerInput, "name">, phases: Phases): Promise<Reading[]> {
+  const at = async (load: number): Promise<Reading> => {
+    await using service = await withDefaults({ ...input, name: `s${++services}` });
+    const { goodput } = await runTrial(service, load, phases);
+    return { case: goodputCase(load), unit: "%", value: 100 * goodput };
+  };
+  return await Promise.all([at(2), at(5)]);
 }
 
 /** The handlers only wait, so the copies of the service for all loads can run at once. */
