@@ -7,7 +7,7 @@
  * LQ2. A longer queue shows in the number of handlers. A warning needs more of them than a limit does, because a wrong
  *      limit soon ends, while a warning sends someone to look.
  * LQ3. Failures after quick answers do not count, because a hung dependency gives just those.
- * LQ4. The warning comes when a queue has shown for two timeouts in a row.
+ * LQ4. A queue lasts when it has shown for two timeouts in a row.
  */
 import type { OperationLoad, Place } from "./operation-load.js";
 
@@ -37,7 +37,7 @@ export class LastingQueue {
     this.#slowAnswerAtMs = this.#load.wasQuick ? -Infinity : nowMs;
   }
 
-  /** Notes a handler that has ended at or after its deadline, `hadMs` after its start. Returns whether to warn. */
+  /** Notes a handler that had `hadMs`, and has ended at or after its deadline. Returns whether the queue lasts. */
   late(place: Place, hasFailed: boolean, hadMs: number, nowMs: number): boolean {
     const load = this.#load;
     const timeoutMs = load.usualTimeoutMs;

@@ -6,6 +6,7 @@
  * younger one has overtaken. `OperationLoad` defines answers and the rate.
  *
  * OL1. A limit begins at a sign that consists of failures, if so many handlers run that they must be in a queue.
+ *      Lucky answers from a long queue overstate the rate, so a queue that `LastingQueue` has found is enough too.
  * OL2. The first limit is what the rate finishes in a third of a timeout. Another sign makes it two. A third shows that
  *      no limit helps: it ends, and stays away for as long as the trouble has lasted. Only an answer that comes two
  *      timeouts after a sign restarts this count, because long polls are also answered now and then.
@@ -20,7 +21,16 @@ export interface Run extends Place {
   readonly limit: OperationLimit;
 }
 
+interface Lateness {
+  readonly hasFailed: boolean;
+  /** From the handler's start to its deadline. */
+  readonly hadMs: number;
+  readonly isQueueLasting: boolean;
+}
+
 const LATE_IN_A_ROW = 4;
+/** A handler that had less of the usual timeout does not show that the limit is too high. */
+const HAD_SHARE_MIN = 0.6;
 const SLOTS_MIN = 2;
 const FIRST_SHARE = 0.35;
 const AIM_SHARE = 0.25;
@@ -105,14 +115,15 @@ export class OperationLimit {
     if (this.value !== Infinity) this.#steer(ranMs, nowMs);
   }
 
-  /** Notes a late handler that had `hadMs` from its start to its deadline. */
-  late(run: Run, hasFailed: boolean, hadMs: number, nowMs: number): void {
+  late(run: Run, { hasFailed, hadMs, isQueueLasting }: Lateness, nowMs: number): void {
     if (this.value === Infinity && !hasFailed) return; // OL1
     if (run.number <= this.#lastBeforeSign || !this.load.mayHaveQueued(run)) return;
+    if (this.value !== Infinity && hadMs < HAD_SHARE_MIN * this.load.usualTimeoutMs) return;
     this.#lateInARow += 1;
     if (this.#lateInARow < Math.min(LATE_IN_A_ROW, this.value)) return;
     if (this.value === Infinity) {
-      if (nowMs < this.#pausedUntilMs || this.load.excess(hadMs) < 1) return; // OL1
+      const isQueued = isQueueLasting || this.load.excess(hadMs) >= 1; // OL1
+      if (!isQueued || nowMs < this.#pausedUntilMs) return;
       this.#signsInARow = 0;
     }
     this.#cut(nowMs);

@@ -94,13 +94,14 @@ export class OperationLimits {
     if (!isAtDeadline(call, nowMs)) return;
     const { limit } = run;
     const hadMs = call.deadlineAtMs - startedAtMs;
+    // A limit that has not helped shows that the failures come from no queue.
+    const isWatched = limit.value === Infinity && !(hasFailed && limit.isInDoubt);
+    const isQueueLasting = isWatched && this.#queueOf(call.name, limit).late(run, hasFailed, hadMs, nowMs);
     if (!this.#core.options.isConcurrencySet) {
-      limit.late(run, hasFailed, hadMs, nowMs);
+      limit.late(run, { hasFailed, hadMs, isQueueLasting }, nowMs);
       this.#enforce(call.name, limit);
     }
-    // A limit that has not helped shows that the failures come from no queue.
-    if (limit.value !== Infinity || (hasFailed && limit.isInDoubt)) return;
-    if (this.#queueOf(call.name, limit).late(run, hasFailed, hadMs, nowMs)) this.#port.lost(call.name);
+    if (isQueueLasting && limit.value === Infinity) this.#port.lost(call.name);
   }
 
   /** What the warning of an overload advises, if the operation's calls wait inside its handlers or for its limit. */

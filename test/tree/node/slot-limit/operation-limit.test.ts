@@ -31,6 +31,16 @@ describe("handlers that obey their signal", () => {
     expect(service.answered("find", 10, 25)).toBeGreaterThan((0.8 * 15 * 10) / 0.6);
   });
 
+  test("recover from a queue whose beginning looked like a dependency that is merely slow", async () => {
+    const service = await startService((tools) => ({
+      find: (number: number, context) =>
+        tools.now() < 2 ? tools.wait(0.95, context.signal) : finding(tools)(number, context),
+    }));
+    service.offer("find", 1.3 * CAPACITY, [0, 22]);
+    await service.run(23);
+    expect(service.answered("find", 14, 22)).toBeGreaterThan(0.9 * 8 * CAPACITY);
+  });
+
   test("keep answering if four operations share the connections", async () => {
     const names = ["find0", "find1", "find2", "find3"];
     const service = await startService((tools) => Object.fromEntries(names.map((name) => [name, finding(tools)])));
