@@ -5,7 +5,14 @@ import type { Bench, Goal, Reading } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 import { goodputCase, LOADS } from "./curve.js";
-import { CALLERS, CAPACITIES, CAPACITIES_WITH_SIGNAL, type ServerInput, withDefaults } from "./default-services.js";
+import {
+  CALLERS,
+  CAPACITIES,
+  CAPACITIES_WITH_SIGNAL,
+  CONNECTIONS,
+  type ServerInput,
+  withDefaults,
+} from "./default-services.js";
 import { type Phases, runTrial, type Service } from "./open-loop.js";
 import { moleculer, queueGroup } from "./peer-services.js";
 import {
@@ -110,10 +117,16 @@ function signalVariants(servers: string, connectionString: string, phases: Phase
 async function atTwoLoads(input: Omit<ServerInput, "name">, phases: Phases): Promise<Reading[]> {
   const at = async (load: number): Promise<Reading> => {
     await using service = await withDefaults({ ...input, name: `s${++services}` });
+    if (input.connectionString !== undefined) await openConnections(service);
     const { goodput } = await runTrial(service, load, phases);
     return { case: goodputCase(load), unit: "%", value: 100 * goodput };
   };
   return await Promise.all([at(2), at(5)]);
+}
+
+/** A pool connects on demand, which is not what is measured. */
+async function openConnections(service: Service): Promise<void> {
+  await Promise.allSettled(Array.from({ length: CONNECTIONS }, () => service.call()));
 }
 
 /** The handlers only wait, so the copies of the service for all loads can run at once. */
