@@ -208,7 +208,10 @@ async function resettingOnce(port: number) {
     client.on("error", () => {}).on("close", () => server.destroy());
     client.on("data", (bytes) => {
       flights += 1;
-      if (flights === 1 || resets > 0) return void server.write(bytes);
+      if (flights === 1 || resets > 0) {
+        server.write(bytes);
+        return;
+      }
       resets += 1;
       client.resetAndDestroy();
     });

@@ -2,8 +2,8 @@
  * Holds a child's `shutdown.stop` back while earlier calls wait for a full link. Otherwise the stop would overtake them,
  * and the child would reject them although they were made first.
  *
- * DS1. The stop waits for at most half of its time, and only while the calls can cross by then at the link's rate.
- * DS2. Calls that are made after the stop do not delay it.
+ * DST1. The stop waits for at most half of its time, and only while the calls can cross by then at the link's rate.
+ * DST2. Calls that are made after the stop do not delay it.
  */
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { HEADER_BYTES } from "../../session/link-backlog.js";
@@ -27,7 +27,7 @@ export class DelayedStop {
   constructor(core: NodeCore, link: StoppingLink) {
     this.#core = core;
     this.#link = link;
-    this.#earlierIds = new Set(link.callsBehindFullLink.map(({ id }) => id)); // DS2
+    this.#earlierIds = new Set(link.callsBehindFullLink.map(({ id }) => id)); // DST2
   }
 
   /** Calls `send` now or later, with the time that is left then. It replaces a stop that is still held back. */
@@ -55,6 +55,6 @@ export class DelayedStop {
     const earlier = callsBehindFullLink.filter(({ id }) => this.#earlierIds.has(id));
     const bytes = earlier.reduce((sum, { content }) => sum + HEADER_BYTES + content.input.length, 0);
     const fittingBytes = ((channel?.bytesPerSecond ?? 0) * withinMs) / 1_000;
-    return bytes > 0 && bytes <= fittingBytes; // DS1
+    return bytes > 0 && bytes <= fittingBytes; // DST1
   }
 }

@@ -129,7 +129,7 @@ export class OperationLimit {
     this.#cut(nowMs);
   }
 
-  /** OL2 */
+  /** Acts on a sign of a queue (OL2). */
   #cut(nowMs: number): void {
     const first = Math.max(SLOTS_MIN, Math.min(Math.ceil(this.value / 2), this.fitting));
     this.value = [first, SLOTS_MIN][this.#signsInARow] ?? Infinity;
@@ -144,7 +144,7 @@ export class OperationLimit {
     this.load.restartMeans();
   }
 
-  /** OL3 */
+  /** Moves the limit after an answer (OL3). */
   #steer(ranMs: number, nowMs: number): void {
     const { meanMs, rate, usualTimeoutMs } = this.load;
     if (meanMs < this.#lowestMs || nowMs - this.#lowestAtMs > LOWEST_TIMEOUTS * usualTimeoutMs) {
