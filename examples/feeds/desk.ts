@@ -9,9 +9,9 @@ const without = (all: Wanted[], one: Wanted): Wanted[] =>
   all.filter(({ venue, symbol }) => venue !== one.venue || symbol !== one.symbol);
 
 export const desk = setup({
-  types: {} as {
-    context: { wanted: Wanted[]; drops: number };
-    events: { type: "add"; wanted: Wanted } | { type: "remove"; wanted: Wanted } | { type: "dropped" };
+  types: {
+    context: {} as { wanted: Wanted[]; drops: number },
+    events: {} as { type: "add"; wanted: Wanted } | { type: "remove"; wanted: Wanted } | { type: "dropped" },
   },
 }).createMachine({
   id: "desk",

@@ -28,9 +28,9 @@ export async function startExchange(): Promise<Exchange> {
   return {
     urlOf: (venue) => `ws://127.0.0.1:${port}/${venue}`,
     setDown(venue, isDown) {
-      if (!isDown) return void down.delete(`/${venue}`);
-      down.add(`/${venue}`);
-      for (const [ws, path] of venues) if (path === `/${venue}`) ws.terminate();
+      if (isDown) down.add(`/${venue}`);
+      else down.delete(`/${venue}`);
+      for (const [ws, path] of venues) if (down.has(path)) ws.terminate();
     },
     [Symbol.dispose]() {
       for (const ws of venues.keys()) ws.terminate();

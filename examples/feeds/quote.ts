@@ -5,9 +5,9 @@ import { assign, setup } from "xstate";
 export type Tick = { type: "tick"; symbol: string; price: number };
 
 export const quote = setup({
-  types: {} as {
-    context: { price: number | null; staleMs: number };
-    events: Tick | NodeDocumentEvent<{ staleMs: number }>;
+  types: {
+    context: {} as { price: number | null; staleMs: number },
+    events: {} as Tick | NodeDocumentEvent<{ staleMs: number }>,
   },
   actors: { nodeDocument },
   delays: { stale: ({ context }) => context.staleMs },

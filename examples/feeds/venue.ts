@@ -7,10 +7,10 @@ import { socket } from "./socket.js";
 export type Plan = { symbols: string[]; staleMs: number };
 
 export const connection = setup({
-  types: {} as {
-    input: string;
-    context: Plan & { url: string; attempts: number };
-    events: { type: "opened" } | { type: "subscribed" } | { type: "closed" } | Tick | NodeDocumentEvent<Plan>;
+  types: {
+    input: "" as string,
+    context: {} as Plan & { url: string; attempts: number },
+    events: {} as { type: "opened" } | { type: "subscribed" } | { type: "closed" } | Tick | NodeDocumentEvent<Plan>,
   },
   actors: { socket, nodeDocument },
   delays: { backoff: ({ context }) => Math.min(100 * 2 ** context.attempts, 1_000) },

@@ -2,10 +2,10 @@
  * Decides which children to start and stop, so that a supervisor's children follow a list that keeps changing.
  * Call `update` with each new list, and carry out the changes that it returns. Report back with `gone` and `rejected`.
  *
- * CL1. An entry is started once, and is its supervisor's from then on. So a child that has finished stays down until
+ * CLS1. An entry is started once, and is its supervisor's from then on. So a child that has finished stays down until
  *      its entry is removed or changed.
- * CL2. An entry with other `args` is another child. It starts when its predecessor has gone.
- * CL3. Only children that this list has started are stopped.
+ * CLS2. An entry with other `args` is another child. It starts when its predecessor has gone.
+ * CLS3. Only children that this list has started are stopped.
  */
 
 export interface ListEntry {
@@ -47,14 +47,14 @@ export class ChildList {
     const stop: string[] = [];
     for (const [id, { args }] of this.#started) {
       const entry = listed.get(id);
-      if (entry === undefined || !this.#areEqual(entry.args, args)) stop.push(id); // CL2, CL3
+      if (entry === undefined || !this.#areEqual(entry.args, args)) stop.push(id); // CLS2, CLS3
     }
     for (const id of stop) {
       this.#started.delete(id);
       this.#stopping.add(id);
     }
     this.#waiting.clear();
-    for (const id of listed.keys()) if (!this.#started.has(id)) this.#waiting.add(id); // CL1
+    for (const id of listed.keys()) if (!this.#started.has(id)) this.#waiting.add(id); // CLS1
     return { stop, start: this.takeStartable() };
   }
 
@@ -62,7 +62,7 @@ export class ChildList {
   takeStartable(): readonly ListEntry[] {
     const start: ListEntry[] = [];
     for (const id of this.#waiting) {
-      if (this.#stopping.has(id)) continue; // CL2
+      if (this.#stopping.has(id)) continue; // CLS2
       const entry = this.#listed.get(id) as ListEntry;
       this.#waiting.delete(id);
       this.#started.set(id, entry);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { ChildList, type ListEntry } from "../../machines/supervision/child-list.js";
 

@@ -24,7 +24,7 @@ const CHILDREN_DELAY_MS = 50;
 export interface ProjectionsPort {
   readonly node: Node;
   readonly runtime: NodeRuntime;
-  hasEventsFor(path: string): boolean;
+  readonly hasEventsFor: (path: string) => boolean;
 }
 
 export class Projections {
