@@ -17,9 +17,9 @@ const socket = fromCallback(() => {
 function gatewayMachine(bug?: Bug) {
   const forward = sendToNode("m1", { type: "reading" });
   return setup({
-    types: {} as {
-      context: { meters: string[]; attempts: number };
-      events: NodeDocumentEvent<string[]> | { type: "opened" | "closed" | "reading" | "unused" };
+    types: {
+      context: {} as { meters: string[]; attempts: number },
+      events: {} as NodeDocumentEvent<string[]> | { type: "opened" | "closed" | "reading" | "unused" },
     },
     actors: { nodeDocument, socket },
   }).createMachine({
@@ -44,7 +44,10 @@ function gatewayMachine(bug?: Bug) {
           ...(bug === "forwardsWhileDown" && { reading: { actions: forward as never } }),
         },
         after: {
-          1_000: [{ guard: ({ context }) => bug !== "givesUp" || context.attempts < 5, target: "linked" }, { target: "dead" }],
+          1_000: [
+            { guard: ({ context }) => bug !== "givesUp" || context.attempts < 5, target: "linked" },
+            { target: "dead" },
+          ],
         },
       },
       dead: { type: bug === "givesUp" ? "atomic" : "final" },

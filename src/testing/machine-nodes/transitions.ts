@@ -1,14 +1,15 @@
 /** Names the transitions of a machine, so that a test can list those that it has never taken. */
-import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { describeMachine, type TransitionDescription, withDescendants } from "../../tree/statechart/describe.js";
+import type { AnyStateMachine, AnyTransitionDefinition } from "xstate";
+import {
+  definitionsOf,
+  describeMachine,
+  type TransitionDescription,
+  withDescendants,
+} from "../../tree/statechart/describe.js";
 
 /** The machine's transitions in the order of its chart. A copy with stand-ins has them in the same order. */
 export function transitionsOf(machine: AnyStateMachine): readonly AnyTransitionDefinition[] {
-  const ofState = ({ transitions, always = [] }: AnyStateNode): AnyTransitionDefinition[] => [
-    ...[...transitions.values()].flat(),
-    ...always,
-  ];
-  return withDescendants(machine.root).flatMap(ofState);
+  return withDescendants(machine.root).flatMap(definitionsOf);
 }
 
 /** Describes the transitions whose positions are not in `taken`, as in `idle: start [isReady] → running`. */

@@ -97,9 +97,13 @@ function describeState(node: AnyStateNode): StateDescription {
   };
 }
 
+/** A state's own transitions, in the order of the chart. */
+export function definitionsOf(node: AnyStateNode): AnyTransitionDefinition[] {
+  return [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
+}
+
 function transitionsOf(node: AnyStateNode): TransitionDescription[] {
-  const all: AnyTransitionDefinition[] = [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
-  return all.map(({ target = [], eventType, guard, actions }) => ({
+  return definitionsOf(node).map(({ target = [], eventType, guard, actions }) => ({
     from: statePath(node.path),
     to: target.map(({ path }) => statePath(path)),
     event: eventType,
