@@ -8,7 +8,7 @@ export type Plan = { symbols: string[]; staleMs: number };
 
 export const connection = setup({
   types: {
-    input: "" as string,
+    input: "",
     context: {} as Plan & { url: string; attempts: number },
     events: {} as { type: "opened" } | { type: "subscribed" } | { type: "closed" } | Tick | NodeDocumentEvent<Plan>,
   },
