@@ -1,7 +1,7 @@
 /** `testNode` passes a correct service, and reports each planted bug as a short path. */
 import assert from "node:assert/strict";
 import { afterEach, describe, expect, expectTypeOf, it, vi } from "vitest";
-import { assign, createMachine, fromCallback, sendParent, setup } from "xstate";
+import { assign, createMachine, fromCallback, fromPromise, type InspectionEvent, sendParent, setup } from "xstate";
 import { createNode, type Logger, nodeDocument, type NodeDocumentEvent, sendToNode } from "../../src/index.js";
 import { type Here, type MachineSituation, testNode } from "../../src/testing/index.js";
 
@@ -130,6 +130,29 @@ it("logs nothing while it shortens a path", async () => {
   await expect(testNode(create, { events: [{ type: "go" }] })).rejects.toThrow("boom");
   expect(crashes.filter((event) => event === "machine.crashed")).toHaveLength(1);
   expect(warn).not.toHaveBeenCalled();
+});
+
+it("tells the check which outcome or timer a step was, and still feeds the node's inspector", async () => {
+  const seen = new Set<string>();
+  const inspected = new Set<string>();
+  const asking = { invoke: { src: "ask", onDone: "resting", onError: "resting" } };
+  const states = { asking, resting: { after: { 600_000: "asking" } } };
+  const machine = setup({ actors: { ask: fromPromise(async () => 0) } }).createMachine({
+    initial: "asking",
+    states,
+  } as never);
+  const inspect = (event: InspectionEvent): void => void ("event" in event && inspected.add(event.event.type));
+  await testNode((here) => createNode({ path: "a", ...here, machine, inspect }), {
+    invocations: { ask: [{ output: 7 }, { error: "no" }] },
+    check: (_, { outcome, delayMs }) => seen.add(JSON.stringify({ outcome, delayMs })),
+  });
+  expect([...seen].toSorted()).toEqual([
+    '{"delayMs":600000}',
+    '{"outcome":{"name":"ask","error":"no"}}',
+    '{"outcome":{"name":"ask","output":7}}',
+    "{}",
+  ]);
+  expect([...inspected].join()).toContain("xstate.after.600000");
 });
 
 it("brings each setback and the stop in each state", async () => {

@@ -85,6 +85,16 @@ export class LearnedGraph {
     return [...vertex.steps.keys()].filter((id) => this.isUntried(vertex, id));
   }
 
+  /** Returns a step of the machine after which an untried step is at most one further step away. */
+  stepTowardsUntried(from: Vertex): string | undefined {
+    const hasUntried = (vertex: Vertex): boolean => this.untriedOf(vertex).length > 0;
+    const exits = machineExitsOf(from);
+    const best =
+      exits.find(({ target }) => hasUntried(target)) ??
+      exits.find(({ target }) => machineExitsOf(target).some((next) => hasUntried(next.target)));
+    return best?.id;
+  }
+
   /** The shortest path to each vertex. */
   routes(): ReadonlyMap<Vertex, Path> {
     const [initial] = this.#vertices.values();
@@ -113,7 +123,7 @@ export class LearnedGraph {
     for (let hasChanged = true; hasChanged;) {
       hasChanged = false;
       for (const [vertex, states] of stuck) {
-        const next = machineTargetsOf(vertex);
+        const next = machineExitsOf(vertex).map(({ target }) => target);
         const escapable = [...states].filter((state) => next.some((each) => stuck.get(each)?.has(state) !== true));
         for (const state of escapable) states.delete(state);
         hasChanged ||= escapable.length > 0;
@@ -154,8 +164,11 @@ export class LearnedGraph {
   }
 }
 
-function machineTargetsOf({ targets, steps }: Vertex): readonly Vertex[] {
-  return [...targets].flatMap(([id, target]) => (target !== null && steps.get(id) === "machine" ? [target] : []));
+/** The tried steps of the machine, with where they have led. */
+function machineExitsOf({ targets, steps }: Vertex): readonly { readonly id: string; readonly target: Vertex }[] {
+  return [...targets].flatMap(([id, target]) =>
+    target !== null && steps.get(id) === "machine" ? [{ id, target }] : [],
+  );
 }
 
 /** The step and the machine's shortest way back; empty if there is none. */

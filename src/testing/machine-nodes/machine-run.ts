@@ -53,6 +53,8 @@ export class MachineRun {
   readonly #errors: UserErrors;
   readonly #treeSteps: TreeSteps;
   #isOver = false;
+  /** Null until they are asked for after a step. */
+  #steps: readonly RunStep[] | null = null;
 
   /** @throws InvalidOptionError, and what `create` throws */
   constructor(create: NodeUnderTest, settings: MachineTestSettings, errors: UserErrors) {
@@ -111,6 +113,11 @@ export class MachineRun {
 
   /** The machine goes on during a setback. */
   get steps(): readonly RunStep[] {
+    this.#steps ??= this.#possibleSteps();
+    return this.#steps;
+  }
+
+  #possibleSteps(): readonly RunStep[] {
     if (this.#isOver) return [];
     const isMachineReady = this.machine.view !== null && this.#treeSteps.isReady;
     const ofTree = this.#treeSteps.steps({ isMachineReady });
@@ -125,6 +132,7 @@ export class MachineRun {
     const enteredBefore = tree.entered.length;
     const text = step.text ?? step.id;
     machine.beginStep();
+    this.#steps = null;
     this.taken.push(step.id);
     this.texts.push(text);
     try {
@@ -172,7 +180,7 @@ export class MachineRun {
     }
   }
 
-  async #check({ event }: RunStep, before: MachineView | null): Promise<void> {
+  async #check({ event, outcome }: RunStep, before: MachineView | null): Promise<void> {
     const { view, record, sentSoFar, runningStandIns } = this.machine;
     if (view === null) return;
     const { node } = this.tree;
@@ -183,6 +191,8 @@ export class MachineRun {
       view,
       before: before ?? undefined,
       event,
+      outcome,
+      delayMs: record.delayMs,
       document: this.#settings.documents[this.#treeSteps.documentIndex],
       invocations: Object.fromEntries(runningStandIns.map(({ name, input, received }) => [name, { input, received }])),
       sent: record.sent,
@@ -215,6 +225,7 @@ export class MachineRun {
         id: describeStep({ type: "invocation", name: standIn.name, identity: "", outcome, isUnhandled: false }),
         kind: "machine",
         event: "event" in outcome ? outcome.event : undefined,
+        outcome: { name: standIn.name, ...outcome },
         take: () => standIn.act(copyOf(outcome)),
       })),
     );

@@ -21,6 +21,15 @@ export interface SentEvent {
   readonly event: AnyEventObject;
 }
 
+/** One of a stand-in's outcomes in `invocations`. */
+export interface TakenOutcome {
+  readonly name: string;
+  readonly output?: unknown;
+  readonly error?: unknown;
+  readonly event?: AnyEventObject;
+  readonly emit?: AnyEventObject;
+}
+
 /** What `check` gets after a step. */
 export interface MachineSituation<Machine extends AnyStateMachine = AnyStateMachine, Document = unknown> {
   readonly view: MachineView<Machine>;
@@ -28,6 +37,10 @@ export interface MachineSituation<Machine extends AnyStateMachine = AnyStateMach
   readonly before: MachineView<Machine> | undefined;
   /** The event that this step has given the machine: a sample, or the `event` of a stand-in's outcome. */
   readonly event: EventFromLogic<Machine> | undefined;
+  /** The outcome that a stand-in has taken in this step, with that stand-in's name. */
+  readonly outcome: TakenOutcome | undefined;
+  /** The delay of the machine's timer that has fired in this step, in milliseconds. */
+  readonly delayMs: number | undefined;
   /** The last document that the parent has sent. */
   readonly document: Document | undefined;
   /** The running stand-ins by name, each with its input and the events that the machine has sent to it. */

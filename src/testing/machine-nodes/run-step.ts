@@ -1,5 +1,6 @@
 /** One thing that can happen to a node under test. */
 import type { AnyEventObject } from "xstate";
+import type { TakenOutcome } from "./options.js";
 
 /**
  * - `machine`: a sample event, a stand-in's outcome, a document or a wait. It is tried in each situation.
@@ -16,5 +17,6 @@ export interface RunStep {
   readonly text?: string;
   /** The event that it gives the machine. */
   readonly event?: AnyEventObject | undefined;
+  readonly outcome?: TakenOutcome;
   take(): unknown;
 }

@@ -13,6 +13,7 @@ import { type Failure, shortened, toTestError } from "./failing-path.js";
 import { LearnedGraph, type Path, type Vertex } from "./learned-graph.js";
 import { MachineRun } from "./machine-run.js";
 import { type DocumentOf, type MachineTestOptions, type MachineTestSettings, resolveSettings } from "./options.js";
+import type { RunStep } from "./run-step.js";
 import { untakenTransitions } from "./transitions.js";
 
 /** What a passing `testNode` has covered. */
@@ -48,6 +49,9 @@ export async function testNode<
 ): Promise<NodeTestReport> {
   return new Search(create, resolveSettings(options as MachineTestOptions)).run();
 }
+
+/** A run takes up to so many known steps in a row to reach an untried one, which is cheaper than a new node. */
+const DETOURS_MAX = 2;
 
 class Search {
   readonly #create: NodeUnderTest;
@@ -130,11 +134,14 @@ class Search {
     const failure = await this.#attempt(new UserErrors(), async (run) => {
       this.#machine = run.machine.original;
       let vertex = graph.locate(run);
-      for (;;) {
+      for (let detours = 0; ;) {
         const { steps, taken, machine } = run;
+        const stepWith = (wanted: string | undefined): RunStep | undefined => steps.find(({ id }) => id === wanted);
         const isOnPath = taken.at(-1) === path[taken.length - 1];
-        const planned = isOnPath ? steps.find(({ id }) => id === path[taken.length]) : undefined;
-        const step = planned ?? steps.find(({ id }) => graph.isUntried(vertex, id));
+        const planned = isOnPath ? stepWith(path[taken.length]) : undefined;
+        const useful = planned ?? steps.find(({ id }) => graph.isUntried(vertex, id));
+        detours = useful === undefined ? detours + 1 : 0;
+        const step = useful ?? (detours <= DETOURS_MAX ? stepWith(graph.stepTowardsUntried(vertex)) : undefined);
         if (step === undefined) return;
         const contextBefore: unknown = machine.view?.context;
         lastVertex = vertex;

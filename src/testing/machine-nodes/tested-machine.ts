@@ -21,9 +21,12 @@ export interface StepRecord {
   /** The positions of its transitions in the chart. */
   readonly transitions: Set<number>;
   readonly sent: SentEvent[];
+  /** The delay of the timer that has fired, if one has. */
+  delayMs?: number;
 }
 
 interface HeldTimer {
+  readonly delayMs: number;
   readonly dueAtMs: number;
   readonly callback: () => void;
 }
@@ -77,15 +80,21 @@ export class TestedMachine implements MachineProbe {
     const [first] = [...this.#heldTimers].toSorted((one, other) => one.dueAtMs - other.dueAtMs);
     if (first === undefined) return;
     this.#heldTimers.delete(first);
+    this.record.delayMs = first.delayMs;
     first.callback();
   }
 
   createActor(options: PlainActorOptions): PlainActor {
+    const { inspect } = options;
     this.#actor = new PlainActor({
       ...options,
       machine: this.#replaced,
       clock: this.#withHeldTimers(options.clock),
-      inspect: (event) => this.#noteTransitions(event),
+      inspect: (event) => {
+        this.#noteTransitions(event);
+        if (typeof inspect === "function") inspect(event);
+        else inspect?.next?.(event);
+      },
       onStep: (step) => {
         this.view = step.view;
         this.record.passed.push(activeStates(step.view.value));
@@ -116,7 +125,7 @@ export class TestedMachine implements MachineProbe {
       wallNow: () => clock.wallNow(),
       defer: (callback) => clock.defer(callback),
       setTimeout: (callback, delayMs) => {
-        const timer = { dueAtMs: clock.wallNow() + delayMs, callback };
+        const timer = { delayMs, dueAtMs: clock.wallNow() + delayMs, callback };
         this.#heldTimers.add(timer);
         return timer;
       },
