@@ -5,6 +5,7 @@ import { parentPath } from "../../tree/protocol/path.js";
 import { decodePayload } from "../../tree/protocol/payload.js";
 import {
   allBelow,
+  EVENT_TYPES_MAX,
   EVENTS_MAX,
   type RecordedEvent,
   SEQUENCE,
@@ -41,7 +42,7 @@ export async function readSequence(
 ): Promise<Sequence> {
   const page: SequencePage = await endpoint.call(path, SEQUENCE, question, within);
   const events = page.events
-    .filter((event) => isWitnessedBy(path, event) && !isLookingBy(endpoint.path, event))
+    .filter((event) => isWitnessedBy(path, event) && hasValidTypes(event) && !isLookingBy(endpoint.path, event))
     .slice(-EVENTS_MAX);
   return { ...page, events: events.map((event) => ({ ...event, payload: payloadOf(event) })) };
 }
@@ -51,6 +52,10 @@ function isWitnessedBy(path: string, { from, to, kind, name = "", atMs, snapshot
   if (![from, to, kind, name].every(isText) || !Number.isFinite(atMs) || snapshot === null) return false;
   if (snapshot !== undefined) return from === path && to === path;
   return from === path || to === path || (from === parentPath(path) && to === allBelow(from));
+}
+
+function hasValidTypes({ eventTypes = [] }: RecordedEvent): boolean {
+  return Array.isArray(eventTypes) && eventTypes.length <= EVENT_TYPES_MAX && eventTypes.every(isText);
 }
 
 /** The reader's own questions to the services, which a dashboard asks each second. */

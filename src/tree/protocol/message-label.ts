@@ -1,5 +1,20 @@
+/** How messages are named in inspectors, sequence diagrams and traces. It runs in browsers, too. */
+import type { RecordedEvent } from "./sequence.js";
+
 /** The protocol's name for a message and the name of its call: `COORD_COMMAND echo` for the kind `command.run`. */
 export function labelOf(kind: string, name: string | undefined): string {
   const type = `COORD_${kind.replace(/\..*/s, "").toUpperCase()}`;
   return name === undefined ? type : `${type} ${name}`;
+}
+
+const CALL_KINDS: ReadonlySet<string> = new Set(["command.run", "status.call", "status.request"]);
+
+/** The labels of a recorded message. A call to a machine has the type of each of its events, and its answer names the first. */
+export function labelsOf({
+  kind,
+  name,
+  eventTypes = [],
+}: Pick<RecordedEvent, "kind" | "name" | "eventTypes">): readonly string[] {
+  if (eventTypes.length > 0 && CALL_KINDS.has(kind)) return eventTypes;
+  return [labelOf(kind, eventTypes[0] ?? name)];
 }

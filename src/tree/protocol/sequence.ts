@@ -8,6 +8,9 @@ export const SEQUENCE = "ft.node.sequence";
 /** Of one recording. */
 export const EVENTS_MAX = 200;
 
+/** The most `eventTypes` that are recorded of one call. */
+export const EVENT_TYPES_MAX = 10;
+
 /** The kind of the first event of a recording that a handshake has started. */
 export const FIRST_SNAPSHOT = "node.observed";
 
@@ -42,6 +45,8 @@ export interface RecordedEvent {
   /** Of the call that the message belongs to. */
   readonly callId?: string;
   readonly name?: string;
+  /** The types of the events that the call gives to a machine. Nodes of 0.8.0 do not record them. */
+  readonly eventTypes?: readonly string[];
   /** What else it says: a reason, a state, a target, the code of an error. */
   readonly detail?: string;
   /** Encoded; only from nodes with `revealPayloads`. */

@@ -3,7 +3,7 @@ import { coordinationMachine } from "../../../../machines/node/coordination.js";
 import type { TreeRow } from "../../../tree/node/view/tree-view.js";
 import type { SequenceEvent } from "../../observe/sequence.js";
 import { actorOf } from "../../../tree/node/view/message-summary.js";
-import { labelOf } from "../../../tree/protocol/message-label.js";
+import { labelsOf } from "../../../tree/protocol/message-label.js";
 import { parentPath } from "../../../tree/protocol/path.js";
 import { allBelow, type MachineSnapshot } from "../../../tree/protocol/sequence.js";
 import type { Witnessed } from "./interleave.js";
@@ -70,7 +70,9 @@ export class Actors {
     if (path !== this.#top && parentPath(path) === (from === path ? to : from)) return [];
     const targets = to === allBelow(from) ? this.paths.filter((each) => parentPath(each) === from) : [actorOf(to)];
     const met = [from, to].flatMap((each) => this.#meet(each));
-    const messages = targets.map((target) => ({ ...this.#event(target, event), sourceId: actorOf(from) }));
+    const messages = labelsOf(event).flatMap((label) =>
+      targets.map((target) => ({ ...this.#event(target, label, event), sourceId: actorOf(from) })),
+    );
     return messages.every((each) => this.#isAmongUs(each)) ? [...met, ...messages] : null;
   }
 
@@ -105,7 +107,7 @@ export class Actors {
     if (before === undefined) return [];
     const snapshot = { ...before, value, context: { ...before.context, ...context } };
     this.#nodes.set(event.to, snapshot);
-    const told = this.#event(event.to, event);
+    const told = this.#event(event.to, event.kind, event);
     // A node that waits for no child passes CONNECTING within one step.
     const hasPassed = event.kind === "coordination.requested" && event.detail !== undefined && value !== "CONNECTING";
     const snapshots = hasPassed ? [{ ...snapshot, value: "CONNECTING" }, snapshot] : [snapshot];
@@ -128,8 +130,12 @@ export class Actors {
     };
   }
 
-  #event(target: string, { kind, name, callId, detail, payload, atMs, snapshot }: SequenceEvent): InspectionEvent {
-    const names = snapshot === undefined ? { type: labelOf(kind, name), kind } : { type: kind };
+  #event(
+    target: string,
+    type: string,
+    { kind, callId, detail, payload, atMs, snapshot }: SequenceEvent,
+  ): InspectionEvent {
+    const names = snapshot === undefined ? { type, kind } : { type };
     const event = { ...names, callId, detail, ...(payload?.kind === "shown" && { payload: payload.value }) };
     return { ...this.head("@xstate.event", target, atMs), event };
   }

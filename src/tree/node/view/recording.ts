@@ -14,6 +14,7 @@ import type { Message, UnknownMessage } from "../../protocol/messages.js";
 import { withoutParts } from "../../protocol/parts.js";
 import { encodePayload } from "../../protocol/payload.js";
 import {
+  EVENT_TYPES_MAX,
   EVENTS_MAX,
   FIRST_SNAPSHOT,
   isSequenceQuestion,
@@ -26,6 +27,7 @@ import { type Clock, randomId } from "../../../base/time/clock.js";
 import type { Coordinator } from "../coordination/coordinator.js";
 import type { NodeCore, Tap } from "../core/core.js";
 import { isBuiltIn } from "../routing/built-in-lane.js";
+import { type SentEvents, sentEventsOf, withOmitted } from "./event-types.js";
 import { callIdOf, detailOf, isHeartbeat, smallPayloadOf } from "./message-summary.js";
 
 interface RecordingPort {
@@ -40,6 +42,12 @@ const EACH_SECOND = { calls: 20, answers: 100, heartbeats: 20, others: 50 } as c
 
 type Allowance = keyof typeof EACH_SECOND;
 
+/** What all messages of one call are recorded with. */
+interface RecordedCall {
+  readonly name: string;
+  readonly eventTypes?: readonly string[];
+}
+
 export function recordingOf(node: RecordingPort): Recording {
   const { core } = node;
   return core.tap instanceof Recording ? core.tap : (core.tap = new Recording(node));
@@ -50,8 +58,8 @@ class Recording implements Tap {
   readonly #node: RecordingPort;
   readonly #id: string;
   readonly #events: { readonly event: RecordedEvent; readonly bytes: number }[] = [];
-  /** The names of the calls that were taken, by id. */
-  readonly #calls = new Map<string, string>();
+  /** The calls that were taken, by id. */
+  readonly #calls = new Map<string, RecordedCall>();
   readonly #alarm = new Alarm(this);
   readonly #undo: () => void;
   /** The tap of the option `inspect` or of the trace, which goes on during the recording and after it. */
@@ -143,14 +151,16 @@ class Recording implements Tap {
 
   #noteMessage(from: string, to: string, message: Message): void {
     const { kind, seq } = message;
-    const detail = this.#isRepeated(from, to, message) ? "(again)" : sendableText(detailOf(message));
+    const events = sentEventsOf(message, EVENT_TYPES_MAX);
+    const isRepeated = this.#isRepeated(from, to, message);
+    const detail = isRepeated ? "(again)" : sendableText(withOmitted(detailOf(message), events));
     const payload = this.#node.core.options.revealPayloads ? smallPayloadOf(message) : undefined; // TP4
     this.#note({
       from,
       to,
       kind,
       seq,
-      ...this.#callOf(message),
+      ...this.#callOf(message, events),
       ...(detail !== "" && { detail }),
       ...(payload && { payload }),
     });
@@ -165,12 +175,14 @@ class Recording implements Tap {
     );
   }
 
-  #callOf(message: Message): Pick<RecordedEvent, "callId" | "name"> {
+  #callOf(message: Message, events: SentEvents | null): Pick<RecordedEvent, "callId" | "name" | "eventTypes"> {
     const callId = callIdOf(message);
     if (callId === undefined) return {};
-    if ("name" in message) this.#calls.set(callId, message.name);
+    if ("name" in message) {
+      this.#calls.set(callId, { name: sendableText(message.name), ...(events && { eventTypes: events.types }) });
+    }
     if (this.#calls.size > CALLS_MAX) this.#calls.delete(this.#calls.keys().next().value as string);
-    return { callId: sendableText(callId), name: sendableText(this.#calls.get(callId) ?? "") };
+    return { callId: sendableText(callId), name: "", ...this.#calls.get(callId) };
   }
 
   #note(facts: Omit<RecordedEvent, "number" | "atMs">): void {

@@ -1,6 +1,6 @@
 /** A node's messages and the events of its machine, as a sequence diagram. */
 import { useState } from "preact/hooks";
-import { labelOf } from "../../../../tree/protocol/message-label.js";
+import { labelsOf } from "../../../../tree/protocol/message-label.js";
 import type { Sequence, SequenceEvent } from "../../../observe/sequence.js";
 import { useReading } from "../api.js";
 import { count, time } from "../format.js";
@@ -80,8 +80,7 @@ function grouped(path: string): string {
 function Arrow({ event, lifelines }: { event: SequenceEvent; lifelines: readonly string[] }) {
   const placeOf = (path: string) => (lifelines.indexOf(grouped(path)) + lifelines.length) % lifelines.length;
   const [from, to] = [placeOf(event.from), placeOf(event.to)];
-  const name = event.snapshot === undefined ? labelOf(event.kind, event.name) : event.kind;
-  const label = [name, event.detail].filter(Boolean).join(" ");
+  const label = [nameOf(event), event.detail].filter(Boolean).join(" ");
   const whole = from === to ? label : `${label}, from ${event.from} to ${event.to}`;
   const way = from < to ? "down" : "up";
   return (
@@ -102,16 +101,21 @@ function Arrow({ event, lifelines }: { event: SequenceEvent; lifelines: readonly
   );
 }
 
+function nameOf(event: SequenceEvent): string {
+  return event.snapshot === undefined ? labelsOf(event).join(", ") : event.kind;
+}
+
 function toneOf({ kind, callId, detail }: SequenceEvent): string {
   if (detail === "(again)") return "plain";
   if (kind.startsWith("error.") || (kind === "command.reply" && detail !== undefined)) return "bad";
   return callId === undefined ? "plain" : "active";
 }
 
-function Details({ kind, from, to, name, callId, detail, snapshot, payload }: SequenceEvent) {
+function Details(event: SequenceEvent) {
+  const { kind, from, to, name, eventTypes, callId, detail, snapshot, payload } = event;
   return (
-    <Dialog title={snapshot === undefined ? labelOf(kind, name) : kind}>
-      <Json value={snapshot ?? { kind, from, to, name, callId, detail }} />
+    <Dialog title={nameOf(event)}>
+      <Json value={snapshot ?? { kind, from, to, name, eventTypes, callId, detail }} />
       {payload && <PayloadView payload={payload} />}
       <DialogButtons />
     </Dialog>
