@@ -41,6 +41,14 @@ groups:
           summary: "{{ $labels.node }} misses a child, members or its parent"
           runbook: docs/operations/troubleshooting.md#a-node-does-not-become-synchronized
 
+      - alert: FractalTreeNodeTroubled
+        expr: max by (job, node) (fractal_tree_root_troubled_nodes) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} nodes of {{ $labels.node }} have a trouble"
+          runbook: docs/operations/troubleshooting.md#a-node-has-a-trouble
+
       - alert: FractalTreeRestartLoop
         expr: increase(fractal_tree_restarts_total[10m]) > 5
         labels: { severity: warning }

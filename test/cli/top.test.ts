@@ -1,5 +1,6 @@
 /** The model of `top`, on a tree with services in virtual time. */
 import { expect, test, vi } from "vitest";
+import { createMachine } from "xstate";
 import { incidentsPage, nodeWays } from "../../src/cli/terminal/node-pages.js";
 import { Screen } from "../../src/cli/terminal/screen.js";
 import { servicePages } from "../../src/cli/terminal/service-pages.js";
@@ -265,4 +266,20 @@ test("pauses a schedule and a task type, and sends a signal with a value", async
   expect(await press("return")).toContain("1 signal yes  2 signal no");
   await press("2 7 return y");
   expect((await world.settle(flows.result("r"))).output).toEqual({ decide: { signal: "no", value: 7 } });
+});
+
+test("the tree shows machines' states and troubles as plain text, and the filter finds both", async () => {
+  const { world, press } = await stage();
+  expect(await press("g")).not.toContain("MACHINE");
+  const machine = createMachine({ initial: "dialling", states: { dialling: {} } });
+  const feed = world.node({ path: "shop.a.feed", machine });
+  await world.up(feed);
+  feed.setTrouble("no\u001B[2Jstream\n");
+  await world.run(5_000);
+  const screen = await press("g");
+  expect(screen).toMatch(/STATE +EPOCH +MACHINE +RESTARTS.*\nshop .* 1 trouble below\n/);
+  expect(screen).toMatch(/ feed +SYNCHRONIZED \(trouble\) +\S+ +dialling .* no \[2Jstream\n/);
+  expect(await press("/ d i a l l return")).toMatch(/\[1\].*\n.*\nshop\.a\.feed /);
+  expect(await press("/ s t r e a m return")).toMatch(/\[1\].*\n.*\nshop\.a\.feed /);
+  expect(await press("return")).toMatch(/\ntrouble +no \[2Jstream\nmachine +dialling\n/);
 });

@@ -90,9 +90,12 @@ function conditionOf(detail: NodeDetail): string {
   return `${stateOf({ ...detail, link: "alive", held: detail.hold !== null })} since ${timeOf({ atMs: detail.enteredAtMs })}`;
 }
 
-function factsOf({ epoch, failure, hold, strategy, totals }: NodeDetail): readonly (readonly string[])[] {
+function factsOf(detail: NodeDetail): readonly (readonly string[])[] {
+  const { trouble = "", machineState = "", epoch, failure, hold, strategy, totals } = detail;
   const { running, queued, sent, unsent, children } = totals;
   return [
+    ["trouble", "", trouble],
+    ["machine", "", machineState],
     ["epoch", "", epoch],
     ["failure", "", failure ?? ""],
     ["held", "", hold === null ? "" : holdOf(hold)],

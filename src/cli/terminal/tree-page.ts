@@ -2,25 +2,31 @@
 import type { TreeChange, TreeView } from "../../index.js";
 import { toneOfNode } from "../../operations/observe/words.js";
 import type { Item, Page } from "./page.js";
-import { EPOCH_COLUMN, indented, TREE_HEAD, treeCells } from "./text.js";
+import { EPOCH_COLUMN, hasMachineState, indented, treeCells, treeHead } from "./text.js";
 
 /** Where keys lead from a node. */
 type Ways = (path: string) => Omit<Item, "cells" | "tone">;
 
 export class TreePage implements Page {
   readonly title: string;
-  readonly head = TREE_HEAD;
   readonly spare = EPOCH_COLUMN;
   readonly changed = new Set<string>();
   ids: readonly string[];
   readonly #view: TreeView;
   readonly #ways: Ways;
+  /** It stays true, so that the columns do not move while the only machine restarts. */
+  #hasMachines: boolean;
 
   constructor(view: TreeView, ways: Ways) {
     this.#view = view;
     this.#ways = ways;
     this.ids = view.list().map(({ path }) => path);
     this.title = this.ids[0] ?? "";
+    this.#hasMachines = [...view.rows.values()].some(hasMachineState);
+  }
+
+  get head(): readonly string[] {
+    return treeHead(this.#hasMachines);
   }
 
   get problem(): string {
@@ -31,6 +37,7 @@ export class TreePage implements Page {
   take({ changed, removed }: TreeChange): void {
     for (const { path } of changed) this.changed.add(path);
     for (const path of removed) this.changed.delete(path);
+    if (changed.some(hasMachineState)) this.#hasMachines = true;
     const isSame = removed.length === 0 && this.ids.length === this.#view.rows.size;
     if (!isSame) this.ids = this.#view.list().map(({ path }) => path);
   }
@@ -40,7 +47,7 @@ export class TreePage implements Page {
     if (row === undefined) return { cells: [path] };
     const tone = toneOfNode(row);
     return {
-      cells: treeCells(row, isFiltered ? path : indented(path, this.title)),
+      cells: treeCells(row, { name: isFiltered ? path : indented(path, this.title), hasMachines: this.#hasMachines }),
       tone: tone === "good" ? "plain" : tone,
       ...this.#ways(path),
     };

@@ -6,6 +6,7 @@ import { liveAnswers } from "../../actors/directory/live-protocol.js";
 import { concurrencyOf } from "../../tree/node/handlers/late-successes.js";
 import type { Node } from "../../tree/node/node.js";
 import { PoolRuntime } from "../../tree/node/pool-runtime.js";
+import { NodeRuntime } from "../../tree/node/runtime.js";
 import { schedulesHealth, tasksHealth } from "../../coordination/client/job-health.js";
 import { hasOwnHost } from "../../coordination/host/own-host.js";
 import { stores } from "../../coordination/store/store.js";
@@ -40,8 +41,11 @@ function* ofNode(node: Node): Iterable<Reading> {
   const core = coreOf(node);
   const runtime = core?.owner;
   const inPool = runtime instanceof PoolRuntime ? runtime.pool.waiting.size : 0;
+  const troubles = runtime instanceof NodeRuntime ? runtime.troubles?.fields : undefined;
+  const ownTroubles = Number(Boolean(troubles?.trouble));
   yield ["nodes", 1, status.state];
   yield ["nodes.disconnected", Number(!status.connected)];
+  yield ["nodes.troubled", ownTroubles];
   yield ["handlers.running", status.running];
   yield ["handlers.queued", status.queued + inPool];
   if (core !== undefined) yield ["handlers.limit", concurrencyOf(core)];
@@ -49,6 +53,7 @@ function* ofNode(node: Node): Iterable<Reading> {
   if (status.path.includes(".") || status.epoch === "") return;
   yield ["root.nodes", status.nodes];
   yield ["root.available_nodes", status.available];
+  yield ["root.troubled_nodes", ownTroubles + (troubles?.troubledBelow ?? 0)];
   yield ["root.epoch", Number(status.epoch)];
 }
 

@@ -133,6 +133,12 @@ test("OpenTelemetry: the same metrics, and a node that has ended counts no more"
   expect(points.get("fractal_tree.call.duration")?.[0]).toMatchObject({ value: { sum: 0.25, count: 1 } });
   const attributes = { node: "shop.a", state: "SYNCHRONIZED" };
   expect((await collect()).get("fractal_tree.nodes")).toContainEqual(expect.objectContaining({ attributes, value: 1 }));
+  a.setTrouble("no stream");
+  await world.run(5_000);
+  for (const [name, node] of Object.entries({ "nodes.troubled": "shop.a", "root.troubled_nodes": "shop" })) {
+    const point = expect.objectContaining({ attributes: { node }, value: 1 });
+    expect((await collect()).get(`fractal_tree.${name}`)).toContainEqual(point);
+  }
   await world.end(a);
   expect((await collect()).get("fractal_tree.nodes")).toContainEqual(expect.objectContaining({ attributes, value: 0 }));
 });

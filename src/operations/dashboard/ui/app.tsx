@@ -9,9 +9,17 @@ import { onKey, showKeys, switchTheme } from "./keys.js";
 import { dialog } from "./parts/controls.js";
 import { Badge, Heading, Icon, Notice } from "./parts/layout.js";
 import { href, route } from "./router.js";
-import { entryOf, menu, numberedScreens, SCREENS } from "./screens.js";
+import {
+  applicationMenu,
+  entryOf,
+  type MenuEntries,
+  numberedScreens,
+  OF_SERVICES,
+  SCREENS,
+  treeMenu,
+} from "./screens.js";
 import { failure, liveAtMs, session, whyStale } from "./stream.js";
-import { replicaPool, tree } from "./tree.js";
+import { lacksServices, replicaPool, tree } from "./tree.js";
 
 const LOGO = document.querySelector<HTMLLinkElement>("[rel=icon]")?.href;
 const FEATURES_PAUSE_MS = 60_000;
@@ -38,16 +46,25 @@ function Side() {
 }
 
 function Screens() {
-  return replicaPool() ? <ApplicationMenu /> : <Menu unused={[]} />;
+  return replicaPool() ? <ApplicationMenu /> : <TreeMenu />;
+}
+
+function TreeMenu() {
+  return lacksServices() ? <MenuWithoutServices /> : <Menu {...treeMenu([])} />;
+}
+
+/** Workflows need no host if their runs are in PostgreSQL. */
+function MenuWithoutServices() {
+  const hasRuns = useReading("runs", { limit: 1 }, FEATURES_PAUSE_MS).value !== undefined;
+  return <Menu {...treeMenu(OF_SERVICES.filter((name) => name !== "workflows" || !hasRuns))} />;
 }
 
 function ApplicationMenu() {
   const { value = [] } = useReading("unusedFeatures", {}, FEATURES_PAUSE_MS);
-  return <Menu unused={value} />;
+  return <Menu {...applicationMenu(value)} />;
 }
 
-function Menu({ unused }: { unused: readonly string[] }) {
-  const { main, more } = menu(unused);
+function Menu({ main, more }: MenuEntries) {
   const numbered = numberedScreens();
   const current = entryOf(route.value.screen);
   const entry = (name: string) => (

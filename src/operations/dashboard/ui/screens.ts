@@ -62,6 +62,8 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
 };
 
 const OF_TREE = ["tree", "agreement", "tasks", "workstreams", "workflows", "incidents", "schedules", "machines"];
+/** The screens of the services that a root runs with `hosting`. */
+export const OF_SERVICES = ["agreement", "tasks", "workstreams", "workflows", "schedules"];
 const OF_APPLICATION = ["", "actors", "tasks", "workflows", "schedules", "incidents"];
 
 /** In the order of the keys 1, 2, 3, … A key works also while its screen is folded away. */
@@ -69,12 +71,20 @@ export function numberedScreens(): readonly string[] {
   return replicaPool() ? OF_APPLICATION : OF_TREE;
 }
 
-/** `more` is folded away: the screens of the tree that an application rarely needs, and those of its unused features. */
-export function menu(unused: readonly string[]): {
+export interface MenuEntries {
   readonly main: readonly string[];
+  /** These are folded away. */
   readonly more: readonly string[];
-} {
-  const main = numberedScreens().filter((name) => !unused.includes(name));
+}
+
+/** A hidden screen keeps its key and its links. */
+export function treeMenu(hidden: readonly string[]): MenuEntries {
+  return { main: OF_TREE.filter((name) => !hidden.includes(name)), more: [] };
+}
+
+/** Folds away the screens of the tree that an application rarely needs, and those of its unused features. */
+export function applicationMenu(unused: readonly string[]): MenuEntries {
+  const main = OF_APPLICATION.filter((name) => !unused.includes(name));
   return { main, more: [...new Set([...unused, ...OF_TREE])].filter((name) => !main.includes(name)) };
 }
 

@@ -25,6 +25,12 @@ export function replicaPool(): Entry | undefined {
   return tree.value.top?.children.find(({ id }) => id === "replicas");
 }
 
+/** Whether the root runs without `hosting`. False while the tree is unknown. */
+export function lacksServices(): boolean {
+  const { top } = tree.value;
+  return top !== undefined && !top.row.serves.includes("ft-host@1");
+}
+
 export function takeRows({ isFirst, changed, removed }: RowsEvent): void {
   if (isFirst) entries.clear();
   const added = applyPatches(changed);

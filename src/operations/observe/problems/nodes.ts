@@ -43,13 +43,49 @@ export function nodeProblems(
 ): Problem[] {
   const recent = incidents.filter(({ kind, atMs }) => kind === "restart" && atMs >= nowMs - CRASHES.withinMs);
   const crashing = crashingSingletons(rows, recent);
-  const others = rows.filter((row) => row.singleton === undefined || !crashing.has(idOf(row)));
+  // A trouble has an entry of its own, and explains no other problem.
+  const untroubled = rows.map(withoutTrouble);
+  const others = untroubled.filter((row) => row.singleton === undefined || !crashing.has(idOf(row)));
   return [
-    ...replicaProblems(rows),
+    ...replicaProblems(untroubled),
     ...crashing.values(),
     ...singletonProblems(others),
     ...childProblems(others, recent, new Set(reported.flatMap(({ sites = [] }) => sites))),
+    ...troubleProblems(rows),
   ];
+}
+
+function withoutTrouble(row: TreeRow): TreeRow {
+  if (row.trouble === undefined) return row;
+  const { trouble: _trouble, ...rest } = row;
+  return rest;
+}
+
+/** Those nearest to the root come first, because a parent's trouble often causes its children's. */
+function troubleProblems(rows: readonly TreeRow[]): readonly Problem[] {
+  const troubled = rows.filter(({ trouble }) => trouble !== undefined);
+  const problems = troubled.toSorted((one, other) => depthOf(one) - depthOf(other)).map(troubleProblem);
+  if (problems.length <= NAMED_MAX + 1) return problems;
+  const more: Problem = {
+    state: "warning",
+    text: `${problems.length - NAMED_MAX} more nodes have a trouble`,
+    remedy: "look for a common cause",
+    link: ["tree", "", { q: "trouble" }],
+  };
+  return [...problems.slice(0, NAMED_MAX), more];
+}
+
+function troubleProblem(row: TreeRow): Problem {
+  return {
+    state: "warning",
+    text: `${nameOf(row)} has a trouble: ${row.trouble}`,
+    remedy: "fix the cause; the node keeps running, and is not restarted",
+    link: ["node", row.path],
+  };
+}
+
+function depthOf({ path }: TreeRow): number {
+  return path.split(".").length;
 }
 
 function replicaProblems(rows: readonly TreeRow[]): readonly Problem[] {

@@ -12,7 +12,10 @@ import type { ChildInfo } from "../owned-children/child-operations.js";
 import type { TreeRow } from "../view/tree-view.js";
 
 /** One node, as it sees itself. Times named `…AtMs` are milliseconds since 1970 by its clock. */
-export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" | "epoch" | "version" | "draining"> {
+export interface NodeDetail extends Pick<
+  TreeRow,
+  "path" | "state" | "reasons" | "epoch" | "version" | "draining" | "machineState" | "trouble"
+> {
   /** When it answered. */
   readonly atMs: number;
   /** Where it runs. Absent in the answer of 0.4.0. */

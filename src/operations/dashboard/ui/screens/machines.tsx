@@ -9,6 +9,7 @@ import { Status } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
 import { age, Chips, Name, Prose } from "../parts/services.js";
 import { href, type Route } from "../router.js";
+import { lacksServices } from "../tree.js";
 
 export function MachinesScreen({ query: { q: prefix } }: Route) {
   const live = useSteady("machines", { prefix, ...rangeOf("nodes") });
@@ -18,7 +19,8 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
       <Heading title="Machines" note="Your own XState machines, as nodes and as actors">
         <Filter label="Node paths that begin with…" resets={["nodes"]} />
       </Heading>
-      <Kinds />
+      <DurableKinds isOptional={lacksServices()} />
+      <LiveKinds />
       {counts.length > 0 && <NodeCounts of={counts} />}
       <List
         title="Machine nodes"
@@ -79,8 +81,10 @@ function LiveKinds() {
   );
 }
 
-function DurableKinds() {
+/** An optional card is shown only if it has kinds. */
+function DurableKinds({ isOptional = false }: { isOptional?: boolean }) {
   const live = useReading("actorKinds", {});
+  if (isOptional && !live.value?.length) return null;
   return (
     <Card title="Durable actors">
       <Loaded live={live}>

@@ -50,6 +50,11 @@ export function NodeScreen({ id: path }: Route) {
       >
         {row && <Actions path={path} detail={detail} />}
       </Heading>
+      {row?.trouble && (
+        <Notice tone="warning">
+          <b>Trouble:</b> {row.trouble}
+        </Notice>
+      )}
       {row && <Load row={row} />}
       {live.value?.program && <Program program={live.value.program} />}
       {live.value?.reported && <Reported reported={live.value.reported} />}
@@ -170,6 +175,7 @@ function About({ row, detail }: { row: TreeRow; detail: NodeDetail | null }) {
         Process: detail?.process && `${detail.process.hostname}, pid ${detail.process.pid}`,
         Serves: row.serves.filter(isOfApplication).join(", "),
         Machine: runsMachine(row) && <a href={href("machine", row.path)}>Its statechart, events and timers</a>,
+        "Machine's state": row.machineState,
         Concurrency: detail?.concurrency,
         Strategy: detail?.children.some(({ supervision }) => supervision) && detail.strategy,
         "Last failure": detail?.failure,

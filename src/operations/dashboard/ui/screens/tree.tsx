@@ -34,7 +34,7 @@ export function TreeScreen({ id, query }: Route) {
       <TreeMap top={top} />
       <section class="card nodes" aria-label="Nodes">
         <header class="row">
-          <Filter label="Filter by path, state or version" />
+          <Filter label="Filter by path, state or trouble" />
           <Choice
             label="Show"
             name="show"
@@ -47,6 +47,7 @@ export function TreeScreen({ id, query }: Route) {
         <TreeGrid
           key={[query["q"], query["show"], query["sort"]].join()}
           entries={listed}
+          hasMachines={all.some(({ row }) => row.machineState !== undefined)}
           closed={isFlat ? null : closed}
         />
       </section>
@@ -91,7 +92,7 @@ const texts = new WeakMap<TreeRow, string>();
 function matches(row: TreeRow, word: string): boolean {
   const text =
     texts.get(row) ??
-    [row.path, stateOf(row), row.version, troubleOf(row), ...row.serves.filter(isOfApplication)]
+    [row.path, stateOf(row), row.machineState, row.version, troubleOf(row), ...row.serves.filter(isOfApplication)]
       .join(" ")
       .toLowerCase();
   texts.set(row, text);
