@@ -42,7 +42,7 @@ const relay = createMachine({
   on: {
     relay: {
       actions: enqueueActions(({ event: { events, to }, enqueue }) => {
-        for (const each of events) enqueue((to === undefined ? sendParent(each) : sendToNode(to, each)) as never);
+        for (const each of events) enqueue(to === undefined ? sendParent(each) : sendToNode(to, each));
       }),
     },
   },

@@ -5,8 +5,7 @@ import { startApp } from "../../../src/app.js";
 import { dashboard } from "../../../src/dashboard.js";
 import { createNode, machineAt, memoryTransport, type Node, type Transport } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
-import { postgresState } from "../../../src/postgres.js";
-import { workflows } from "../../../src/workflows.js";
+import { postgresState, workflows } from "../../../src/workflows.js";
 import { examined } from "../../cli/doctor-kit.js";
 import { runCli } from "../../cli/run-cli.js";
 import { PATIENCE_MS } from "../../support/patience.js";
@@ -99,7 +98,8 @@ test("an application's overview lists a trouble", async () => {
   await using app = await startApp({ name: "md", storage: "memory", logger: "silent", children });
   await using _ = await show(app.node);
   await stage.sees(`has a trouble: ${SHOWN}`, "Needs attention");
-  await stage.sees(/^Needs attention\s+Warning\s+Child beta of \S+ has a trouble/, "Needs attention");
+  const problems = await stage.page.locator(".concern").allInnerTexts();
+  expect(problems).toEqual([expect.stringMatching(/^Warning\s+Child beta of \S+ has a trouble/)]);
 });
 
 test("tree, explain and doctor print a plain tree's trouble without secrets or control characters", async () => {

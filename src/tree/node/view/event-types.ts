@@ -4,12 +4,12 @@
  *
  * A type is a name, like that of a command, so it is shown without `revealPayloads`. An event's other fields never are.
  */
+import { propertyOf } from "../../../base/mishaps.js";
 import { redactSecrets } from "../../../base/secrets.js";
 import { sendableText } from "../../protocol/fields.js";
 import { MACHINE_SEND, ONE_WAY } from "../../protocol/machine-events.js";
 import type { Message } from "../../protocol/messages.js";
 import { decodeOrNull } from "../../protocol/payload.js";
-import { eventProblem } from "../../statechart/view.js";
 
 const TYPE_LENGTH_MAX = 100;
 
@@ -35,8 +35,10 @@ export function sentEventsOf(message: Message, typesMax: number): SentEvents | n
   return types.length === 0 ? null : { types, omitted: events.length - types.length, isOneWay };
 }
 
+/** The machine rejects XState's own types, so they must not look as if they had happened. */
 function isEvent(value: unknown): value is { readonly type: string } {
-  return eventProblem(value) === null;
+  const type = propertyOf(value, "type");
+  return typeof type === "string" && type !== "" && !type.startsWith("xstate.");
 }
 
 /** A secret is removed before the cut, which could make it unrecognizable. */
