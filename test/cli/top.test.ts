@@ -12,6 +12,7 @@ import { epochText } from "../../src/operations/observe/words.js";
 import { barriers, elections, locks, schedules, tasks, workstreams } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
 import { forever } from "../tree/node/kit.js";
+import { machineNode } from "../tree/node/machine-nodes.js";
 import { hostedTree } from "../coordination/kit.js";
 
 async function stage({ allowsActions = true, rows = 10 } = {}) {
@@ -272,7 +273,7 @@ test("the tree shows machines' states and troubles as plain text, and the filter
   const { world, press } = await stage();
   expect(await press("g")).not.toContain("MACHINE");
   const machine = createMachine({ initial: "dialling", states: { dialling: {} } });
-  const feed = world.node({ path: "shop.a.feed", machine });
+  const feed = machineNode(world, { path: "shop.a.feed", machine });
   await world.up(feed);
   feed.setTrouble("no\u001B[2Jstream\n");
   await world.run(5_000);

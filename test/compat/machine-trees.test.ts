@@ -41,7 +41,8 @@ const relay = createMachine({
   states: { offline: { on: { dial: "online" } }, online: {} },
   on: {
     relay: {
-      actions: enqueueActions(({ event: { events, to }, enqueue }) => {
+      actions: enqueueActions(({ event, enqueue }) => {
+        const { events, to }: AnyEventObject = event;
         for (const each of events) enqueue(to === undefined ? sendParent(each) : sendToNode(to, each));
       }),
     },

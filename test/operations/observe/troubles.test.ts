@@ -9,6 +9,7 @@ import { prometheusMetrics } from "../../../src/prometheus.js";
 import { decodeExtras, type ViewEntry } from "../../../src/tree/protocol/view.js";
 import { SEQUENCE, type SequencePage } from "../../../src/tree/protocol/sequence.js";
 import { World } from "../../tree/node/kit.js";
+import { machineNode } from "../../tree/node/machine-nodes.js";
 
 const SHOWN_MS = 5_000;
 const HEARTBEAT_MAX_MS = 2_000;
@@ -17,7 +18,7 @@ const feed = createMachine({ initial: "online", states: { online: { on: { lost: 
 
 async function stage(telemetry?: Telemetry) {
   const world = new World();
-  const add = (path: string): Node => world.node({ path, machine: feed, ...(telemetry && { telemetry }) });
+  const add = (path: string): Node => machineNode(world, { path, machine: feed, ...(telemetry && { telemetry }) });
   const [shop, venue, quote] = [add("shop"), add("shop.venue"), add("shop.venue.btc")];
   await world.up(shop, venue, quote);
   const doctor = async (): Promise<readonly string[]> => {
@@ -97,8 +98,8 @@ test("a machine's state costs no message of its own", async () => {
   const countMessages = async (next: string): Promise<number> => {
     const world = new World();
     const states = { one: { after: { 100: { target: next, reenter: true } } }, two: { after: { 100: "one" } } };
-    const shop = world.node({ path: "shop", children: [{ id: "a" }] });
-    await world.up(shop, world.node({ path: "shop.a", machine: createMachine({ initial: "one", states }) }));
+    const shop = machineNode(world, { path: "shop", children: [{ id: "a" }] });
+    await world.up(shop, machineNode(world, { path: "shop.a", machine: createMachine({ initial: "one", states }) }));
     const question = { recording: "", after: 0, heartbeats: true };
     await world.settle(shop.call("shop.a", SEQUENCE, question));
     await world.run(20_000);
@@ -115,8 +116,8 @@ test.for(["in its parent's thread", "in another process"])(
     const world = new World();
     const machine = createMachine({ initial: "one", states: { one: { after: { 300_000: "two" } }, two: {} } });
     const isLocal = where === "in its parent's thread";
-    const shop = world.node({ path: "shop", children: [isLocal ? { id: "a", machine } : { id: "a" }] });
-    await world.up(shop, ...(isLocal ? [] : [world.node({ path: "shop.a", machine })]));
+    const shop = machineNode(world, { path: "shop", children: [isLocal ? { id: "a", machine } : { id: "a" }] });
+    await world.up(shop, ...(isLocal ? [] : [machineNode(world, { path: "shop.a", machine })]));
     const stateNow = async () => (await world.settle(shop.tree("shop"))).at(-1)?.machineState;
     await world.run(290_000);
     expect(await stateNow()).toBe("one");

@@ -7,6 +7,7 @@ import { Observer } from "../../../src/operations/observe/observer.js";
 import { MACHINE_SEND, ONE_WAY } from "../../../src/tree/protocol/machine-events.js";
 import { SEQUENCE, type SequencePage } from "../../../src/tree/protocol/sequence.js";
 import { World } from "./kit.js";
+import { machineNode } from "./machine-nodes.js";
 
 const lobby = createMachine({
   on: { go: { actions: [sendToNode("door", { type: "unlock" }), sendToNode("door", { type: "open" })] } },
@@ -24,8 +25,14 @@ async function stage({ revealPayloads = false } = {}) {
   const inspect = (event: InspectionEvent): void => {
     if (event.type === "@xstate.event" && "callId" in event.event) arrows.push(event.event);
   };
-  const shop = world.node({ path: "shop", children: [{ id: "door" }], machine: lobby, inspect, revealPayloads });
-  await world.up(shop, world.node({ path: "shop.door", machine: createMachine({}), revealPayloads }));
+  const shop = machineNode(world, {
+    path: "shop",
+    children: [{ id: "door" }],
+    machine: lobby,
+    inspect,
+    revealPayloads,
+  });
+  await world.up(shop, machineNode(world, { path: "shop.door", machine: createMachine({}), revealPayloads }));
   const recorded = async (): Promise<SequencePage["events"]> => {
     const question = { recording: "", after: 0, heartbeats: false };
     return (await world.settle(shop.call<SequencePage>("shop.door", SEQUENCE, question))).events;

@@ -21,7 +21,7 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
       </Heading>
       <DurableKinds isOptional={lacksServices()} />
       <LiveKinds />
-      {counts.length > 0 && <NodeCounts of={counts} />}
+      {counts.length > 0 && <NodeCounts of={counts} isPartial={matching > (total ?? 0)} />}
       <List
         title="Machine nodes"
         name="nodes"
@@ -122,10 +122,10 @@ function StateChips({ of }: { of: readonly (readonly [state: string, count: numb
   return <Chips of={largestFirst.map(([state, each]) => `${state || "running"}: ${count(each)}`)} />;
 }
 
-function NodeCounts({ of }: { of: Read<"machines">["counts"] }) {
+function NodeCounts({ of, isPartial }: { of: Read<"machines">["counts"]; isPartial: boolean }) {
   return (
     <TableCard
-      title="Machine nodes by state"
+      title={isPartial ? "The listed machine nodes by state" : "Machine nodes by state"}
       rows={of}
       columns={{
         Machine: ({ machine }) => <Name of={machine} />,
