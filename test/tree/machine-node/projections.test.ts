@@ -66,6 +66,14 @@ describe("children", () => {
     expect(lives).toEqual(["start first", "start second", "ping second"]);
   });
 
+  it("gives the events of a step that replaces a finished child to the successor", async () => {
+    const { lives, list, send } = await lister();
+    await list([{ id: "a", args: "first" }]);
+    await send({ type: "step", to: "a", events: [{ type: "finish" }] });
+    await send({ type: "step", context: { list: [{ id: "a", args: "second" }] }, to: "a", events: [{ type: "ping" }] });
+    expect(lives).toEqual(["start first", "start second", "ping second"]);
+  });
+
   it("gives a child the events of the step that removes it", async () => {
     const { lives, list, send, running } = await lister();
     await list(named("a"));

@@ -68,7 +68,8 @@ export class ListedChildren {
     this.#errors = errors;
     const { stop, start } = this.#list.update(entries);
     for (const id of stop) void this.#stop(id);
-    return start;
+    // A predecessor that has finished is gone at once, and events for its successor must find that one.
+    return [...start, ...this.#list.takeStartable()];
   }
 
   /** Returns the error, if there is one. */
