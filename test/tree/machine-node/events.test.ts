@@ -105,6 +105,26 @@ describe("sendToNode", () => {
     expect(heard).toEqual(numbered(1, 1));
   });
 
+  it("lets no event wait longer because a later one follows it", async () => {
+    const { world, add } = stage();
+    const { heard, machine } = listener();
+    add("hq", { machine });
+    const site = add("hq.site", { machine: puppet() });
+    const send = async (n: number, forMs: number): Promise<void> => {
+      void machineAt(site, "hq.site").send({ type: "step", to: "hq", events: numbered(1, n) });
+      await world.run(forMs);
+    };
+    await world.run(5_000);
+    world.kill("hq");
+    await world.run(15_000);
+    await send(0, 1_000);
+    await send(1, 24_000);
+    await send(2, 15_000);
+    world.restart("hq");
+    await world.run(10_000);
+    expect(heard).toEqual(numbered(1, 2));
+  });
+
   it("keeps at most 10,000 events for an absent target", async () => {
     const { world, heard, send, logged } = await pair();
     world.kill("hq.site");

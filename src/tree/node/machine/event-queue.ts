@@ -40,15 +40,19 @@ export class EventQueue {
     return true;
   }
 
-  /** Returns the oldest events that can travel in one call, at least one. They stay in the queue. */
-  peekBatch(bytesMax: number): readonly QueuedEvent[] {
+  /**
+   * Returns the oldest events that can travel in one call, at least one. They stay in the queue. A call has one deadline, so
+   * theirs lie within `spanMaxMs`.
+   */
+  peekBatch(bytesMax: number, spanMaxMs: number): readonly QueuedEvent[] {
     const countMax = this.takesLists ? BATCH_EVENTS_MAX : 1;
     const batch: QueuedEvent[] = [];
     let bytes = 0;
     for (const queued of this.#events) {
       bytes += queued.bytes;
       const [first = queued] = batch;
-      const fits = batch.length < countMax && bytes <= bytesMax && queued.isForParent === first.isForParent;
+      const isAlike = queued.isForParent === first.isForParent && queued.untilMs <= first.untilMs + spanMaxMs;
+      const fits = isAlike && batch.length < countMax && bytes <= bytesMax;
       if (!fits && batch.length > 0) break;
       batch.push(queued);
     }
