@@ -4,6 +4,7 @@ import { expect, it } from "vitest";
 import { CONFINED_MUTATIONS } from "./confined/mutations.js";
 import { FLEET_MUTATIONS } from "./fleet/mutations.js";
 import { LINK_MUTATIONS } from "./links/mutations.js";
+import { MACHINE_MUTATIONS } from "./machines/mutations.js";
 import { applyEdit } from "./mutations/mutation.js";
 import { MUTATIONS } from "./mutations/run-mutations.js";
 import { APP_MUTATIONS } from "../chaos/app/mutations.js";
@@ -16,6 +17,7 @@ const ALL = [
   ...PEAK_MUTATIONS,
   ...CONFINED_MUTATIONS,
   ...LINK_MUTATIONS,
+  ...MACHINE_MUTATIONS,
   ...AGREEMENT_MUTATIONS,
   ...APP_MUTATIONS,
 ];

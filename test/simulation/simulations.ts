@@ -16,6 +16,7 @@ import { CONFINED } from "./confined/simulation.js";
 import { explain } from "./explain.js";
 import { FLEET } from "./fleet/simulation.js";
 import { LINKS } from "./links/simulation.js";
+import { MACHINES } from "./machines/simulation.js";
 import type { MutationResult, MutationRun } from "./mutations/hunt.js";
 import type { Mutation } from "./mutations/mutation.js";
 import { MUTATIONS, runMutation } from "./mutations/run-mutations.js";
@@ -63,6 +64,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   peaks: PEAKS,
   confined: CONFINED,
   links: LINKS,
+  machines: MACHINES,
   pools: POOLS,
   routes: ROUTES,
   tasks: BOARDS,

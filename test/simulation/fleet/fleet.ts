@@ -153,7 +153,7 @@ export class Fleet {
 }
 
 /** Ties a process to its supervisor's, as `childProcess` and `runChild` do. */
-function supervised({ node, host }: Member, supervisor: SimulatedHost): StartedChild {
+export function supervised({ node, host }: Pick<Member, "node" | "host">, supervisor: SimulatedHost): StartedChild {
   const stop = (timeoutMs: number): void => {
     const spared = sparedNow();
     host.clock.setTimeout(() => void whileSparing(spared, () => node.shutdownTree({ timeoutMs })), 1);
