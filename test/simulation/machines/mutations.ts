@@ -19,10 +19,10 @@ const OF_EVENTS = [
     find: "this.#queues.get(path) ?? this.#open(path)",
     replace: "this.#open(path)",
   }),
-  known("event-skips-successor", "an event does not wait for the successor of a replaced child", {
-    file: OUTBOX,
-    find: "if (this.#isBeingReplaced(queue.path))",
-    replace: "if (false)",
+  known("event-misses-successor", "an event for the successor of a finished child finds no target", {
+    file: "src/tree/node/machine/listed-children.ts",
+    find: "[...start, ...this.#list.takeStartable()]",
+    replace: "start",
   }),
   known("event-awaits-unknown", "an event waits for a target that the tree does not know", {
     file: OUTBOX,
