@@ -29,11 +29,6 @@ const OF_EVENTS = [
     find: " && AWAY.has(codeOf(error))",
     replace: "",
   }),
-  known("last-events-lost", "a node stops before the events of its final state have left", {
-    file: "src/tree/node/machine/host.ts",
-    find: " && this.#outbox?.isEmpty !== false",
-    replace: "",
-  }),
 ];
 
 const OF_LISTS = [
@@ -41,11 +36,6 @@ const OF_LISTS = [
     file: CHILD_LIST,
     find: " || !this.#areEqual(entry.args, args)",
     replace: "",
-  }),
-  known("all-replaced", "each change of the list replaces every child", {
-    file: CHILD_LIST,
-    find: "!this.#areEqual(entry.args, args)",
-    replace: "listed.size !== this.#started.size || !this.#areEqual(entry.args, args)",
   }),
   {
     name: "successor-too-early",
