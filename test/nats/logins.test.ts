@@ -208,7 +208,10 @@ async function resettingOnce(port: number) {
     client.on("error", () => {}).on("close", () => server.destroy());
     client.on("data", (bytes) => {
       flights += 1;
-      if (flights === 1 || resets > 0) return void server.write(bytes);
+      if (flights === 1 || resets > 0) {
+        server.write(bytes);
+        return;
+      }
       resets += 1;
       client.resetAndDestroy();
     });
@@ -218,7 +221,7 @@ async function resettingOnce(port: number) {
   return { url: `tls://127.0.0.1:${(line.address() as AddressInfo).port}`, resets: () => resets };
 }
 
-it.each<[string, (nats: NatsOptions) => Promise<unknown>]>([
+it.each<[string, (nats: Omit<NatsOptions, "tree">) => Promise<unknown>]>([
   ["waitOnFirstConnect", (nats) => connect(nats.servers, { ...nats, waitOnFirstConnect: true })],
   ["startApp", async (nats) => (await startApp({ name: "shop", storage: "jetstream", nats, logger: "silent" })).stop()],
 ])("%s tries again after a reset during the TLS handshake", async (_, start) => {
