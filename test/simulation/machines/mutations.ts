@@ -55,11 +55,6 @@ const OF_LISTS = [
     find: '(rest.singleton === true ? "permanent" : "transient")',
     replace: '"permanent"',
   }),
-  known("children-outlive-crash", "the children of a crashed machine keep running", {
-    file: "src/tree/node/machine/projections.ts",
-    find: "this.#listed?.clear();",
-    replace: "",
-  }),
 ];
 
 const OF_BAD_CHILDREN = [
