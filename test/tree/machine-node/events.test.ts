@@ -125,6 +125,26 @@ describe("sendToNode", () => {
     expect(heard).toEqual(numbered(1, 2));
   });
 
+  it("delivers a steady stream over a distant link again after a long outage, and is quiet then", async () => {
+    const { world, add, logged } = stage({ minDelayMs: 150, maxDelayMs: 150 });
+    const { heard, machine } = listener();
+    const tick = { 20: { target: "on", reenter: true, actions: sendParent({ type: "n" }) } };
+    add("hq", { machine });
+    add("hq.site", {
+      machine: createMachine({ initial: "on", states: { on: { after: tick } } }),
+      commandTimeoutMs: 2_000,
+    });
+    await world.run(5_000);
+    world.network.partition(["hq"], ["hq.site"]);
+    await world.run(5_000);
+    world.network.heal();
+    await world.run(70_000);
+    const [heardBefore, loggedBefore] = [heard.length, logged("machine.dropped").length];
+    await world.run(60_000);
+    expect(heard.length - heardBefore).toBeGreaterThan(2_950);
+    expect(logged("machine.dropped")).toHaveLength(loggedBefore);
+  });
+
   it("keeps at most 10,000 events for an absent target", async () => {
     const { world, heard, send, logged } = await pair();
     world.kill("hq.site");

@@ -21,6 +21,8 @@ export class EventQueue {
   takesLists = true;
   /** How often in a row the target was away. */
   misses = 0;
+  /** Why it was away last; empty once it has answered. */
+  whyAway = "";
   readonly #events: QueuedEvent[] = [];
   #bytes = 0;
 
@@ -40,19 +42,15 @@ export class EventQueue {
     return true;
   }
 
-  /**
-   * Returns the oldest events that can travel in one call, at least one. They stay in the queue. A call has one deadline, so
-   * theirs lie within `spanMaxMs`.
-   */
-  peekBatch(bytesMax: number, spanMaxMs: number): readonly QueuedEvent[] {
+  /** Returns the oldest events that can travel in one call, at least one. They stay in the queue. */
+  peekBatch(bytesMax: number): readonly QueuedEvent[] {
     const countMax = this.takesLists ? BATCH_EVENTS_MAX : 1;
     const batch: QueuedEvent[] = [];
     let bytes = 0;
     for (const queued of this.#events) {
       bytes += queued.bytes;
       const [first = queued] = batch;
-      const isAlike = queued.isForParent === first.isForParent && queued.untilMs <= first.untilMs + spanMaxMs;
-      const fits = isAlike && batch.length < countMax && bytes <= bytesMax;
+      const fits = batch.length < countMax && bytes <= bytesMax && queued.isForParent === first.isForParent;
       if (!fits && batch.length > 0) break;
       batch.push(queued);
     }
@@ -66,8 +64,9 @@ export class EventQueue {
     return taken;
   }
 
-  takeExpired(nowMs: number): readonly QueuedEvent[] {
-    const firstValid = this.#events.findIndex(({ untilMs }) => untilMs > nowMs);
+  /** Removes the events whose wait ends by this time, and returns them. */
+  takeExpired(atMs: number): readonly QueuedEvent[] {
+    const firstValid = this.#events.findIndex(({ untilMs }) => untilMs > atMs);
     return this.take(firstValid === -1 ? this.size : firstValid);
   }
 }
