@@ -21,6 +21,6 @@ export async function cpuInBatches(name: string, count: number, batch: () => unk
   return { case: name, unit: "µs", value: median(values) };
 }
 
-export function heapOfEach(count: number, emptyBytes: number): Reading {
-  return { case: "heap", unit: "kB", value: (heapBytes() - emptyBytes) / count / 1_000 };
+export function heapOfEach(count: number, emptyBytes: number, name = "heap"): Reading {
+  return { case: name, unit: "kB", value: (heapBytes() - emptyBytes) / count / 1_000 };
 }

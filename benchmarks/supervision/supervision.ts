@@ -8,6 +8,8 @@ import { hasErlang, measureOtp } from "./otp.js";
 
 const FEW = 10_000;
 const MANY = 100_000;
+/** As many machine nodes get events. */
+const MACHINES = 500;
 const OURS = "fractal-tree";
 
 const FLAT: Goal = { of: "ratio", is: "<=", limit: 1.5, against: variantOf(OURS, FEW) };
@@ -26,6 +28,8 @@ export const supervision: Bench = {
   },
   notes: [
     "Times are the CPU time of the whole process, for one child or one call. The heap is what remains after a collection.",
+    "A burst restarts 50 children at once. A lone restart sleeps for its backoff, and mostly pays for cold caches.",
+    "Machine nodes get their events from their parent, 500 at a time: all to one of them, or one to each.",
     "XState's `spawn` restarts nothing, and its call is a synchronous `send` and `getSnapshot`.",
     "Erlang/OTP is left out unless `erl` and `erlc` are installed (`erlang-base` on Debian).",
   ],
@@ -38,10 +42,12 @@ function variantOf(system: string, children: number): string {
 
 async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
   const sizes = operations === null ? [FEW, MANY] : [operations];
+  const machines = Math.min(operations ?? MACHINES, MACHINES);
   const subjectsOf = (system: string, measureAt: (children: number) => Promise<readonly Reading[]>): Subject[] =>
     sizes.map((children) => ({ variant: variantOf(system, children), measure: () => measureAt(children) }));
   await measure([
     ...subjectsOf(OURS, (children) => measureIn("tree-process.ts", children)),
+    { variant: variantOf("machine nodes", machines), measure: () => measureIn("machine-process.ts", machines) },
     ...subjectsOf("XState", (children) => measureIn("xstate-process.ts", children)),
     ...(peers && hasErlang() ? subjectsOf("Erlang/OTP", measureOtp) : []),
   ]);

@@ -10,6 +10,7 @@ import { cpuInBatches, cpuOfEach, heapOfEach } from "./readings.js";
 const LIMIT_MS = 3_600_000;
 const STARTS_IN_FLIGHT = 100;
 const BATCH_MAX = 300;
+const BURST_MAX = 50;
 const CALLS_PER_CHANGE = 20;
 const WARM_UP_CHILDREN = 100;
 /** Until the nodes of the warm-up can be collected. */
@@ -51,16 +52,17 @@ async function startAll(root: Node, children: number): Promise<void> {
   await Promise.all(Array.from({ length: STARTS_IN_FLIGHT }, startSome));
 }
 
-/** Fails a child, and resolves when its next incarnation is ready. */
-function restart(root: Node, child: Node | undefined): Promise<void> {
-  if (child === undefined) throw new Error("the child was never started");
+/** Fails these children at once, and resolves when their next incarnations are ready. */
+function restart(root: Node, children: readonly Node[]): Promise<void> {
+  let missing = children.length;
   return new Promise((resolve) => {
     const unsubscribe = root.on("supervision.decided", ({ decision }) => {
-      if (decision !== "ready") return;
+      if (decision === "ready") missing--;
+      if (missing > 0) return;
       unsubscribe();
       resolve();
     });
-    child.fail("the benchmark fails it");
+    for (const child of children) child.fail("the benchmark fails it");
   });
 }
 
@@ -71,13 +73,22 @@ async function measure(children: number): Promise<readonly Reading[]> {
   const changes = Math.min(children, BATCH_MAX);
   const inTurn = (name: string, count: number, operation: () => Promise<unknown>): Promise<Reading> =>
     cpuInBatches(name, count, () => repeat(count, operation));
+  const burst = Math.min(children, BURST_MAX);
+  const bursts = Math.ceil(changes / burst);
   let restarts = 0;
+  const nextChild = (): Node => {
+    const child = nodes.get(`c${restarts++ % children}`);
+    if (child === undefined) throw new Error("the child was never started");
+    return child;
+  };
+  const restartBurst = (): Promise<void> => restart(root, Array.from({ length: burst }, nextChild));
   const emptyBytes = heapBytes();
   return [
     await cpuOfEach("start", children, () => startAll(root, children)),
     heapOfEach(children, emptyBytes),
     await inTurn("call", changes * CALLS_PER_CHANGE, () => root.call("root.c0", "add", 1)),
-    await inTurn("restart", changes, () => restart(root, nodes.get(`c${restarts++ % children}`))),
+    await inTurn("restart", changes, () => restart(root, [nextChild()])),
+    await cpuInBatches("restart in a burst", bursts * burst, () => repeat(bursts, restartBurst)),
     await inTurn("add and remove", changes, async () => root.terminateChild((await root.startChild({})).id)),
     await cpuOfEach("stop", children, () => root.stop()),
   ];

@@ -35,7 +35,7 @@ export const childGoalMachine = setup({ types: { events: {} as GoalEvent } }).cr
       on: { ...ended, ...again, ...standBy, "start.requested": "firstTrial" },
     },
     firstTrial: {
-      description: "`startChild` waits for the child's first start, which is not repeated if it fails.",
+      description: "`startChild` waits for the child's first start. Only a crash in a machine's first step is retried.",
       on: { ...ready, ...again, ...standBy, "child.terminated": "discarded", "child.abandoned": "discarded" },
     },
     retrial: {

@@ -52,6 +52,14 @@ describe("detail", () => {
     expect(events.at(-1)).toMatchObject({ level: "error", event: "handler.failed", count: 3 });
   });
 
+  test.for([0, 2_000])("hides a secret in a last event with %i further characters", async (length) => {
+    const { world, a, detail } = await operatedTree({ x: { commands: { fail } } });
+    await world.settle(a.tryCommand("x", "fail", `postgres://shop:hunter2@db is down ${"x".repeat(length)}`));
+    const shown = await detail("shop.a.x");
+    expect(shown.events.at(-1)?.text).toContain("@db is down");
+    expect(JSON.stringify(shown)).not.toContain("hunter2");
+  });
+
   test("is cut to what the transport carries, and counts the rest", async () => {
     const { world, shop, commands, detail } = await operatedTree();
     await world.up(

@@ -22,7 +22,7 @@ import { randomId } from "../../../base/time/clock.js";
 import type { Letter, Route, Subscription } from "../../transport/transport.js";
 import type { Logger, ResolvedNodeOptions } from "../options/options.js";
 import { NodeEmitter } from "./events.js";
-import { KeepingLogger, type LoggedEvent } from "./last-events.js";
+import { KeepingLogger, type KeptEvent } from "./last-events.js";
 import type { ReplicaContext } from "./replica-context.js";
 
 const NOTHING_DROPPED: ReadonlyMap<string, number> = new Map();
@@ -86,7 +86,7 @@ export class NodeCore {
   /** This process's claim to the path: new at every start. */
   readonly boot: string;
   readonly emitter: NodeEmitter;
-  lastEvents: readonly LoggedEvent[] | null = null;
+  lastEvents: readonly KeptEvent[] | null = null;
   /** Lifeguard's score of our own troubles, 0 to 7. */
   localHealth = 0;
   /** The node has ended: nothing waits any more. */
