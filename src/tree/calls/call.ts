@@ -116,8 +116,10 @@ export function completed(output: Payload): Outcome {
 
 /** With bytes of its own: an answer is a view of all that came with it. */
 export function copyOutcome({ status, code, message, handlerCode, output, retryable, details }: Outcome): Outcome {
-  const failure = { handlerCode, retryable, details: new Uint8Array(details) };
-  return { status, code, message, output: detached(output), ...failure };
+  // Even an empty array takes 180 bytes.
+  const ownOutput = output.length === 0 ? UNDEFINED_PAYLOAD : detached(output);
+  const ownDetails = details.length === 0 ? UNDEFINED_PAYLOAD : new Uint8Array(details);
+  return { status, code, message, output: ownOutput, handlerCode, retryable, details: ownDetails };
 }
 
 export function uncompleted(

@@ -16,6 +16,12 @@ interface Remembered extends Outcome {
   isSpent: boolean;
 }
 
+/** Lists the fields, because a spread would give each entry a hidden class of its own, which takes 400 bytes. */
+function toRemembered(outcome: Outcome, target: string, session: number | string): Remembered {
+  const { status, code, message, handlerCode, output, retryable, details } = copyOutcome(outcome);
+  return { status, code, message, handlerCode, output, retryable, details, target, session, isSpent: false };
+}
+
 export class RelayMemory {
   readonly #outcomes: OutcomeCache<Remembered>;
 
@@ -27,7 +33,7 @@ export class RelayMemory {
   /** The outcome of a call that last arrived in this session. One that never started leaves nothing to remember. */
   note(id: string, outcome: Outcome, session: number | string, target = ""): void {
     if (outcome.status === "notStarted") return;
-    const remembered = { ...copyOutcome(outcome), target, session, isSpent: false };
+    const remembered = toRemembered(outcome, target, session);
     const spent = this.#outcomes.get(id);
     if (spent === undefined) this.#outcomes.set(id, remembered);
     else Object.assign(spent, remembered);

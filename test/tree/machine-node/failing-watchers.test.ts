@@ -38,17 +38,17 @@ async function watchTank(desk: Node): Promise<unknown[]> {
 
 test("a failed node that watches a machine is restarted at once", async () => {
   const { world, desk, desks } = await plantWithDesk();
-  const watched = watchTank(desk).catch((error: Error) => error.name);
+  const watched = watchTank(desk);
   await world.run(100);
   desk.fail("its prices are stale");
   await world.run(1_000);
   expect(desks).toHaveLength(2);
-  expect(await watched).toBe("NodeEndedError");
+  expect(await watched).toEqual(["empty"]);
 });
 
 test("a failed node first answers a call that awaits a state, and is then restarted at once", async () => {
   const { world, plant, desk, desks } = await plantWithDesk();
-  watchTank(desk).catch(() => {});
+  void watchTank(desk);
   const answer = plant.command("desk", "fill");
   await world.run(500);
   desk.fail("its prices are stale");

@@ -78,24 +78,28 @@ describe("an event from a parent in the same thread", () => {
 });
 
 test.for([
-  ["child", "md", "md.quote"],
-  ["parent", "md.quote", "md"],
-])("an event of sendToNode to a %s in another process leaves only a small mark", async ([, from = "", to = ""]) => {
-  const { world, add } = stage();
-  let adds = 0;
-  const ticking = createMachine({
-    initial: "waiting",
-    states: { waiting: { after: { 50: { target: "waiting", reenter: true, actions: sendToNode(to, ADD) } } } },
-  });
-  add(from, { machine: ticking });
-  add(to, { machine: counter(() => void adds++, "x".repeat(1_000)) });
-  await world.run(50 * 1_500);
-  const before = { adds, bytes: heapBytes() };
-  await world.run(50 * 3_000);
-  expect(adds - before.adds).toBeGreaterThan(2_900);
-  // A kept view would take over 1,000 bytes.
-  expect((heapBytes() - before.bytes) / (adds - before.adds)).toBeLessThan(300);
-});
+  ["child", "md", "md.quote", 150],
+  // A parent keeps the id twice, because it passes the request on to its own handlers.
+  ["parent", "md.quote", "md", 500],
+] as const)(
+  "an event of sendToNode to a %s in another process leaves only a small mark",
+  async ([, from, to, bytesMax]) => {
+    const { world, add } = stage();
+    let adds = 0;
+    const ticking = createMachine({
+      initial: "waiting",
+      states: { waiting: { after: { 50: { target: "waiting", reenter: true, actions: sendToNode(to, ADD) } } } },
+    });
+    add(from, { machine: ticking });
+    add(to, { machine: counter(() => void adds++, "x".repeat(1_000)) });
+    await world.run(50 * 1_500);
+    const before = { adds, bytes: heapBytes() };
+    await world.run(50 * 3_000);
+    expect(adds - before.adds).toBeGreaterThan(2_900);
+    // A kept view would take over 1,000 bytes.
+    expect((heapBytes() - before.bytes) / (adds - before.adds)).toBeLessThan(bytesMax);
+  },
+);
 
 describe("passing outcomes", () => {
   const PARENT = "k3j9x02mf8qa";

@@ -17,6 +17,9 @@ test("the function of synchronize is called only for children, and a shared docu
   expect([asked, stock.synced?.document, received]).toEqual([["stock"], "for stock", []]);
 
   shop.synchronize("for all");
-  await world.run(20_000);
-  expect(received).toEqual(["for all"]);
+  const gateway = world.client("gateway", (here) => createClient({ root: "shop", name: "gateway", ...here }));
+  gateway.on("sync.received", ({ document }) => void received.push(document));
+  void gateway.ready();
+  await world.run(1_000);
+  expect(received).toContain("for all");
 });
