@@ -78,9 +78,9 @@ describe("an event from a parent in the same thread", () => {
 });
 
 test.for([
-  ["child", "md", "md.quote", 150],
+  ["child", "md", "md.quote", 400],
   // A parent keeps the id twice, because it passes the request on to its own handlers.
-  ["parent", "md.quote", "md", 500],
+  ["parent", "md.quote", "md", 800],
 ] as const)(
   "an event of sendToNode to a %s in another process leaves only a small mark",
   async ([, from, to, bytesMax]) => {
@@ -96,7 +96,7 @@ test.for([
     const before = { adds, bytes: heapBytes() };
     await world.run(50 * 3_000);
     expect(adds - before.adds).toBeGreaterThan(2_900);
-    // A kept view would take over 1,000 bytes.
+    // A kept view would take over 1,000 bytes. The limits leave room for newly compiled code.
     expect((heapBytes() - before.bytes) / (adds - before.adds)).toBeLessThan(bytesMax);
   },
 );

@@ -24,7 +24,7 @@ const OPTIONAL: Readonly<Record<string, readonly unknown[]>> = {
   "2.2": NO_DETAILS,
   "3.0": [0],
   "5.0": [0],
-  "7.0": [0, 0],
+  "7.0": [0, 0, "", "", 0, ""],
   "7.4": NO_ORIGIN,
   "7.6": [false],
   "8.0": [...NO_DETAILS, false],
