@@ -22,8 +22,10 @@ function heapBytes(): number {
 const ADD = { type: "add" };
 
 function counter(onAdd: () => void = () => {}, note = "") {
-  const add = assign(({ context }) => ({ count: context["count"] + 1 }));
-  return createMachine({ context: { count: 0, note }, on: { add: { actions: [add, onAdd] } } });
+  return createMachine({
+    context: { count: 0, note },
+    on: { add: { actions: [assign({ count: ({ context }) => context.count + 1 }), onAdd] } },
+  });
 }
 
 async function bankWithCounter(onAdd?: () => void) {

@@ -9,6 +9,7 @@ import { Status } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
 import { age, Chips, Name, Prose } from "../parts/services.js";
 import { href, type Route } from "../router.js";
+import { lacksServices } from "../tree.js";
 
 export function MachinesScreen({ query: { q: prefix } }: Route) {
   const live = useSteady("machines", { prefix, ...rangeOf("nodes") });
@@ -18,8 +19,9 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
       <Heading title="Machines" note="Your own XState machines, as nodes and as actors">
         <Filter label="Node paths that begin with…" resets={["nodes"]} />
       </Heading>
-      <Kinds />
-      {counts.length > 0 && <NodeCounts of={counts} />}
+      <DurableKinds isOptional={lacksServices()} />
+      <LiveKinds />
+      {counts.length > 0 && <NodeCounts of={counts} isPartial={matching > (total ?? 0)} />}
       <List
         title="Machine nodes"
         name="nodes"
@@ -79,8 +81,10 @@ function LiveKinds() {
   );
 }
 
-function DurableKinds() {
+/** An optional card is shown only if it has kinds. */
+function DurableKinds({ isOptional = false }: { isOptional?: boolean }) {
   const live = useReading("actorKinds", {});
+  if (isOptional && !live.value?.length) return null;
   return (
     <Card title="Durable actors">
       <Loaded live={live}>
@@ -118,10 +122,10 @@ function StateChips({ of }: { of: readonly (readonly [state: string, count: numb
   return <Chips of={largestFirst.map(([state, each]) => `${state || "running"}: ${count(each)}`)} />;
 }
 
-function NodeCounts({ of }: { of: Read<"machines">["counts"] }) {
+function NodeCounts({ of, isPartial }: { of: Read<"machines">["counts"]; isPartial: boolean }) {
   return (
     <TableCard
-      title="Machine nodes by state"
+      title={isPartial ? "The listed machine nodes by state" : "Machine nodes by state"}
       rows={of}
       columns={{
         Machine: ({ machine }) => <Name of={machine} />,
