@@ -126,6 +126,14 @@ describe("an added machine that crashes in its first step", () => {
     expect(states).not.toContain("FAILED");
   });
 
+  test("resolves, and stays down, where onFailure stops it", async () => {
+    const { shop, outcomeOf, children } = await parent();
+    const bad = { id: "bad", machine: crashing(), onFailure: () => "stop" as const };
+    expect(await outcomeOf(bad, 5_000)).toBe("resolved");
+    expect(children()).toEqual(["bad stopped 1"]);
+    expect(shop.state).toBe("SYNCHRONIZED");
+  });
+
   test("is awaited until a restart succeeds, without the shared budget", async () => {
     const { world, shop, states } = await parent({ supervision: { intensity: 1, childIntensity: 3 } });
     const started = shop.startChild({ id: "meter", machine: crashing(3) });
