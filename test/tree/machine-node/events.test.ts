@@ -105,6 +105,46 @@ describe("sendToNode", () => {
     expect(heard).toEqual(numbered(1, 1));
   });
 
+  it("lets no event wait longer because a later one follows it", async () => {
+    const { world, add } = stage();
+    const { heard, machine } = listener();
+    add("hq", { machine });
+    const site = add("hq.site", { machine: puppet() });
+    const send = async (n: number, forMs: number): Promise<void> => {
+      void machineAt(site, "hq.site").send({ type: "step", to: "hq", events: numbered(1, n) });
+      await world.run(forMs);
+    };
+    await world.run(5_000);
+    world.kill("hq");
+    await world.run(15_000);
+    await send(0, 1_000);
+    await send(1, 24_000);
+    await send(2, 15_000);
+    world.restart("hq");
+    await world.run(10_000);
+    expect(heard).toEqual(numbered(1, 2));
+  });
+
+  it("delivers a steady stream over a distant link again after a long outage, and is quiet then", async () => {
+    const { world, add, logged } = stage({ minDelayMs: 150, maxDelayMs: 150 });
+    const { heard, machine } = listener();
+    const tick = { 20: { target: "on", reenter: true, actions: sendParent({ type: "n" }) } };
+    add("hq", { machine });
+    add("hq.site", {
+      machine: createMachine({ initial: "on", states: { on: { after: tick } } }),
+      commandTimeoutMs: 2_000,
+    });
+    await world.run(5_000);
+    world.network.partition(["hq"], ["hq.site"]);
+    await world.run(5_000);
+    world.network.heal();
+    await world.run(70_000);
+    const [heardBefore, loggedBefore] = [heard.length, logged("machine.dropped").length];
+    await world.run(60_000);
+    expect(heard.length - heardBefore).toBeGreaterThan(2_950);
+    expect(logged("machine.dropped")).toHaveLength(loggedBefore);
+  });
+
   it("keeps at most 10,000 events for an absent target", async () => {
     const { world, heard, send, logged } = await pair();
     world.kill("hq.site");

@@ -21,6 +21,8 @@ export class EventQueue {
   takesLists = true;
   /** How often in a row the target was away. */
   misses = 0;
+  /** Why it was away last; empty once it has answered. */
+  whyAway = "";
   readonly #events: QueuedEvent[] = [];
   #bytes = 0;
 
@@ -62,8 +64,9 @@ export class EventQueue {
     return taken;
   }
 
-  takeExpired(nowMs: number): readonly QueuedEvent[] {
-    const firstValid = this.#events.findIndex(({ untilMs }) => untilMs > nowMs);
+  /** Removes the events whose wait ends by this time, and returns them. */
+  takeExpired(atMs: number): readonly QueuedEvent[] {
+    const firstValid = this.#events.findIndex(({ untilMs }) => untilMs > atMs);
     return this.take(firstValid === -1 ? this.size : firstValid);
   }
 }
