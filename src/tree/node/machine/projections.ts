@@ -76,6 +76,13 @@ export class Projections {
     return this.#listed?.isBeingReplaced(id) === true;
   }
 
+  /** Call it before events are sent to this child, so that they do not overtake the child's document. */
+  sendDocument(id: string): void {
+    if (this.#document === null) return;
+    const link = this.#runtime.children.get(id);
+    if (link !== undefined) this.#runtime.work.documents.sendBeforeCall(link);
+  }
+
   /** Runs the projections now, if they are due. */
   flush(): void {
     if (!this.#isDue) return;
