@@ -36,6 +36,10 @@ export class ChildList {
     return this.#listed.has(id);
   }
 
+  isStopping(id: string): boolean {
+    return this.#stopping.has(id);
+  }
+
   /** Whether the entry waits for its predecessor to end. */
   isBeingReplaced(id: string): boolean {
     return this.#stopping.has(id) && this.#listed.has(id);

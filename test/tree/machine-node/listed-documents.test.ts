@@ -55,3 +55,10 @@ describe.each([
     expect(types).toEqual(Array.from({ length: 20 }, () => ["node.document", "sell"]).flat());
   });
 });
+
+it("makes no document for a child that has left the list", async () => {
+  const { heard, step, logged } = await planner(own);
+  await step({ context: { list: ["a", "c"], plan: { a: { price: 1 }, c: { price: 3 } } } });
+  expect(heard.map(({ id, document }) => `${id} ${document}`).toSorted()).toEqual(["a 1", "c 3"]);
+  expect(logged("user.failed")).toEqual([]);
+});

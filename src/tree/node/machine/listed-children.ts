@@ -43,6 +43,11 @@ export class ListedChildren {
     return this.#specs.has(id) && this.#specs.get(id) === this.#port.runtime.owned.spec(id);
   }
 
+  /** Whether the child has left the list or is being replaced, and has not ended yet. */
+  isStopping(id: string): boolean {
+    return this.#list.isStopping(id);
+  }
+
   isBeingReplaced(id: string): boolean {
     return this.#list.isBeingReplaced(id);
   }

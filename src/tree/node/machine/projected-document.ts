@@ -19,12 +19,15 @@ type Published =
 
 export class ProjectedDocument {
   readonly #runtime: NodeRuntime;
+  readonly #isStopping: (id: string) => boolean;
   #published: Published | null = null;
   #lastShared: unknown = undefined;
   #documentOf: DocumentOf = () => undefined;
 
-  constructor(runtime: NodeRuntime) {
+  /** The user's function is not asked about a child that `isStopping`, because the snapshot no longer describes it. */
+  constructor(runtime: NodeRuntime, isStopping: (id: string) => boolean) {
     this.#runtime = runtime;
+    this.#isStopping = isStopping;
   }
 
   /** @throws UnsupportedPayloadError, PayloadTooLargeError, and what the user's function for a child throws */
@@ -69,6 +72,7 @@ export class ProjectedDocument {
 
   /** Returns null if the child is to keep its document. */
   #tryDigest(documentOf: DocumentOf, id: string, errors: unknown[]): string | null {
+    if (this.#isStopping(id)) return null;
     try {
       const document = documentOf(id);
       return document === undefined ? null : this.#digestOf(document);

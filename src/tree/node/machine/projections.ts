@@ -4,7 +4,8 @@
  *
  * MPR1. They run once for all steps of an event-loop iteration. An equal result changes nothing.
  * MPR2. One that throws, or returns something invalid, is a trouble of the node. The others go on.
- * MPR3. The document comes first, so that a new child finds its own.
+ * MPR3. The list comes first, so that no document is made for a child that has left it. A new child connects only
+ *       afterwards, and so finds its own.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { runDetached } from "../../../base/async-context.js";
@@ -48,7 +49,8 @@ export class Projections {
     const schedule = (): void => this.#schedule();
     this.#runtime = runtime;
     this.#options = options;
-    if (options.document !== undefined) this.#document = new ProjectedDocument(runtime);
+    const isStopping = (id: string): boolean => this.#listed?.isStopping(id) === true;
+    if (options.document !== undefined) this.#document = new ProjectedDocument(runtime, isStopping);
     if (options.reported !== undefined) node.on("child.reported", () => this.#childrenChanged());
     node.on("child.changed", () => this.#childrenChanged());
     if (options.children === undefined) return;
@@ -91,8 +93,8 @@ export class Projections {
     if (snapshot === null || this.#runtime.core.isOver) return;
     const { children, document, reported, trouble } = this.#options;
     const startsChildren = snapshot.status === "active" && this.#runtime.isRunning;
-    if (document) this.#attempt("document", () => this.#document?.follow(document(snapshot))); // MPR3
     if (children && startsChildren) this.#attempt("children", () => this.#listed?.follow(children(snapshot)));
+    if (document) this.#attempt("document", () => this.#document?.follow(document(snapshot))); // MPR3
     if (reported) this.#attempt("reported", () => this.#report(reported(snapshot, this.#reportingChildren())));
     if (trouble) this.#attempt("trouble", () => this.#noteTrouble(trouble(snapshot)));
     this.#showTroubles();
