@@ -307,3 +307,17 @@ describe("a trouble", () => {
     expect(hq.health.trouble).toMatch(/^hq: machineOptions.trouble failed: its result must be a string or null/);
   });
 });
+
+const rejecting = (): Promise<never> => Promise.reject(new Error("no database"));
+
+it.each<[string, object]>([
+  ["children", { children: rejecting }],
+  ["document", { document: rejecting }],
+  ["document", { document: () => rejecting }],
+  ["reported", { reported: rejecting }],
+  ["trouble", { trouble: rejecting }],
+])("an async function for %s is a trouble, and its rejection is handled", async (name, machineOptions) => {
+  const { hq, list } = await lister(machineOptions);
+  await list([{ id: "a" }], 5_000);
+  expect(hq.health.trouble).toMatch(new RegExp(`machineOptions.${name} failed: .*remove async`));
+});

@@ -9,6 +9,7 @@ import { digestOf } from "../../../base/digest.js";
 import { encodeKept } from "../../protocol/payload.js";
 import { KEEP_DOCUMENT } from "../routing/child-documents.js";
 import type { NodeRuntime } from "../runtime.js";
+import { synchronous } from "./synchronous-result.js";
 
 type DocumentOf = (id: string) => unknown;
 
@@ -74,7 +75,7 @@ export class ProjectedDocument {
   #tryDigest(documentOf: DocumentOf, id: string, errors: unknown[]): string | null {
     if (this.#isStopping(id)) return null;
     try {
-      const document = documentOf(id);
+      const document = synchronous(documentOf(id));
       return document === undefined ? null : this.#digestOf(document);
     } catch (error) {
       errors.push(error);

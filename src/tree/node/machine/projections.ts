@@ -18,6 +18,7 @@ import { ListedChildren } from "./listed-children.js";
 import type { ProjectionOptions, ReportingChild } from "./options.js";
 import { ProjectedDocument } from "./projected-document.js";
 import { RestingChildren } from "./resting-children.js";
+import { synchronous } from "./synchronous-result.js";
 
 /** Changes of children within this time cause one run, in milliseconds. */
 const CHILDREN_DELAY_MS = 50;
@@ -93,10 +94,12 @@ export class Projections {
     if (snapshot === null || this.#runtime.core.isOver) return;
     const { children, document, reported, trouble } = this.#options;
     const startsChildren = snapshot.status === "active" && this.#runtime.isRunning;
-    if (children && startsChildren) this.#attempt("children", () => this.#listed?.follow(children(snapshot)));
-    if (document) this.#attempt("document", () => this.#document?.follow(document(snapshot))); // MPR3
-    if (reported) this.#attempt("reported", () => this.#report(reported(snapshot, this.#reportingChildren())));
-    if (trouble) this.#attempt("trouble", () => this.#noteTrouble(trouble(snapshot)));
+    if (children && startsChildren)
+      this.#attempt("children", () => this.#listed?.follow(synchronous(children(snapshot))));
+    if (document) this.#attempt("document", () => this.#document?.follow(synchronous(document(snapshot)))); // MPR3
+    if (reported)
+      this.#attempt("reported", () => this.#report(synchronous(reported(snapshot, this.#reportingChildren()))));
+    if (trouble) this.#attempt("trouble", () => this.#noteTrouble(synchronous(trouble(snapshot))));
     this.#showTroubles();
   }
 
