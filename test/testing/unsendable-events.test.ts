@@ -1,0 +1,17 @@
+/** `testNode` fails for an event that a running tree would always drop. */
+import { expect, it } from "vitest";
+import { createMachine, sendParent } from "xstate";
+import { createNode, sendToNode } from "../../src/index.js";
+import { testNode } from "../../src/testing/index.js";
+
+it.each([
+  ["holds an Error", sendParent({ type: "jammed", error: new Error("dry") }), /event\.error is an instance of Error/],
+  ["has an invalid target", sendToNode("BRK/B", { type: "tick" }), /BRK\/B/],
+])("fails if an event %s", async (_, actions, reason) => {
+  const machine = createMachine({ on: { start: { actions } } } as never);
+  const testing = testNode((here) => createNode({ path: "plant.pump", machine, ...here }), {
+    events: [{ type: "start" }],
+  });
+  await expect(testing).rejects.toThrow(/send start[^]*cannot send an event/);
+  await expect(testing).rejects.toThrow(reason);
+});
