@@ -4,6 +4,7 @@
  */
 import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
 import type { NodeCore } from "../core/core.js";
+import { setTroubleTimer } from "../heartbeat/trouble-timer.js";
 
 interface RestingChild {
   readonly reason: string;
@@ -40,7 +41,7 @@ export class RestingChildren {
     if (child === undefined) return;
     if (decision === "terminated" || decision === "finished") return this.#remove(id);
     if (decision !== "ready" && decision !== "adopted") return;
-    child.cancelWait = this.#core.wait(() => this.#remove(id), this.#core.options.supervision.stableMs);
+    child.cancelWait = setTroubleTimer(this.#core, () => this.#remove(id), this.#core.options.supervision.stableMs);
   }
 
   #add(id: string, reason: string): void {
