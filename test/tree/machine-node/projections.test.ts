@@ -321,3 +321,9 @@ it.each<[string, object]>([
   await list([{ id: "a" }], 5_000);
   expect(hq.health.trouble).toMatch(new RegExp(`machineOptions.${name} failed: .*remove async`));
 });
+
+it("replaces a child whose args never compare equal only after a step of the machine", async () => {
+  const { world, lives } = await lister({ children: () => [{ id: "a", args: () => "a new function" }] });
+  await world.run(5_000);
+  expect(lives).toHaveLength(1);
+});

@@ -6,6 +6,8 @@
  * MPR2. One that throws, or returns something invalid, is a trouble of the node. The others go on.
  * MPR3. The list comes first, so that no document is made for a child that has left it. A new child connects only
  *       afterwards, and so finds its own.
+ * MPR4. `children` runs once for each snapshot. Args that never compare equal, such as a new function, would otherwise
+ *       replace their child for ever, because each replacement runs the projections again.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { runDetached } from "../../../base/async-context.js";
@@ -37,6 +39,8 @@ export class Projections {
   readonly #document: ProjectedDocument | null = null;
   /** Null while no machine runs. */
   #snapshot: AnyMachineSnapshot | null = null;
+  /** The last result of `children`, and the snapshot that it was made for. */
+  #list: { readonly snapshot: AnyMachineSnapshot; readonly result: unknown } | null = null;
   #isDue = false;
   #isWaitingForChildren = false;
   /** The second argument of `reported`; null after a change. */
@@ -94,13 +98,19 @@ export class Projections {
     if (snapshot === null || this.#runtime.core.isOver) return;
     const { children, document, reported, trouble } = this.#options;
     const startsChildren = snapshot.status === "active" && this.#runtime.isRunning;
-    if (children && startsChildren)
-      this.#attempt("children", () => this.#listed?.follow(synchronous(children(snapshot))));
+    if (children && startsChildren) this.#attempt("children", () => this.#listed?.follow(this.#listOf(snapshot)));
     if (document) this.#attempt("document", () => this.#document?.follow(synchronous(document(snapshot)))); // MPR3
     if (reported)
       this.#attempt("reported", () => this.#report(synchronous(reported(snapshot, this.#reportingChildren()))));
     if (trouble) this.#attempt("trouble", () => this.#noteTrouble(synchronous(trouble(snapshot))));
     this.#showTroubles();
+  }
+
+  #listOf(snapshot: AnyMachineSnapshot): unknown {
+    if (this.#list?.snapshot !== snapshot) {
+      this.#list = { snapshot, result: synchronous(this.#options.children?.(snapshot)) }; // MPR4
+    }
+    return this.#list.result;
   }
 
   #schedule(): void {
