@@ -420,7 +420,10 @@ describe("bad input", () => {
   });
 
   it.each([
-    [{ children: [{ id: "a", machine: pump, inptu: 1 }] }, /id, machine, input, machineOptions, restart.*mean input/],
+    [
+      { children: [{ id: "a", machine: pump, inptu: 1 }] },
+      /id, machine, input, machineOptions, children, supervision, restart.*mean input/,
+    ],
     [{ supervision: { template: { machine: pump, machineOption: {} } } }, /mean machineOptions/],
     [{ children: [{ id: "a", machin: pump }] }, /mean machine/],
   ])("names the options for machines after an unknown one (%#)", (options, message) => {
