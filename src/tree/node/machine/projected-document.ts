@@ -9,6 +9,7 @@ import { digestOf } from "../../../base/digest.js";
 import { encodeKept } from "../../protocol/payload.js";
 import { KEEP_DOCUMENT } from "../routing/child-documents.js";
 import type { NodeRuntime } from "../runtime.js";
+import { synchronous } from "./synchronous-result.js";
 
 type DocumentOf = (id: string) => unknown;
 
@@ -19,12 +20,15 @@ type Published =
 
 export class ProjectedDocument {
   readonly #runtime: NodeRuntime;
+  readonly #isStopping: (id: string) => boolean;
   #published: Published | null = null;
   #lastShared: unknown = undefined;
   #documentOf: DocumentOf = () => undefined;
 
-  constructor(runtime: NodeRuntime) {
+  /** The user's function is not asked about a child that `isStopping`, because the snapshot no longer describes it. */
+  constructor(runtime: NodeRuntime, isStopping: (id: string) => boolean) {
     this.#runtime = runtime;
+    this.#isStopping = isStopping;
   }
 
   /** @throws UnsupportedPayloadError, PayloadTooLargeError, and what the user's function for a child throws */
@@ -69,8 +73,9 @@ export class ProjectedDocument {
 
   /** Returns null if the child is to keep its document. */
   #tryDigest(documentOf: DocumentOf, id: string, errors: unknown[]): string | null {
+    if (this.#isStopping(id)) return null;
     try {
-      const document = documentOf(id);
+      const document = synchronous(documentOf(id));
       return document === undefined ? null : this.#digestOf(document);
     } catch (error) {
       errors.push(error);

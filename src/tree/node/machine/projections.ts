@@ -4,7 +4,10 @@
  *
  * MPR1. They run once for all steps of an event-loop iteration. An equal result changes nothing.
  * MPR2. One that throws, or returns something invalid, is a trouble of the node. The others go on.
- * MPR3. The document comes first, so that a new child finds its own.
+ * MPR3. The list comes first, so that no document is made for a child that has left it. A new child connects only
+ *       afterwards, and so finds its own.
+ * MPR4. `children` runs once for each snapshot. Args that never compare equal, such as a new function, would otherwise
+ *       replace their child for ever, because each replacement runs the projections again.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { runDetached } from "../../../base/async-context.js";
@@ -17,6 +20,7 @@ import { ListedChildren } from "./listed-children.js";
 import type { ProjectionOptions, ReportingChild } from "./options.js";
 import { ProjectedDocument } from "./projected-document.js";
 import { RestingChildren } from "./resting-children.js";
+import { synchronous } from "./synchronous-result.js";
 
 /** Changes of children within this time cause one run, in milliseconds. */
 const CHILDREN_DELAY_MS = 50;
@@ -35,6 +39,8 @@ export class Projections {
   readonly #document: ProjectedDocument | null = null;
   /** Null while no machine runs. */
   #snapshot: AnyMachineSnapshot | null = null;
+  /** The last result of `children`, and the snapshot that it was made for. */
+  #list: { readonly snapshot: AnyMachineSnapshot; readonly result: unknown } | null = null;
   #isDue = false;
   #isWaitingForChildren = false;
   /** The second argument of `reported`; null after a change. */
@@ -48,7 +54,8 @@ export class Projections {
     const schedule = (): void => this.#schedule();
     this.#runtime = runtime;
     this.#options = options;
-    if (options.document !== undefined) this.#document = new ProjectedDocument(runtime);
+    const isStopping = (id: string): boolean => this.#listed?.isStopping(id) === true;
+    if (options.document !== undefined) this.#document = new ProjectedDocument(runtime, isStopping);
     if (options.reported !== undefined) node.on("child.reported", () => this.#childrenChanged());
     node.on("child.changed", () => this.#childrenChanged());
     if (options.children === undefined) return;
@@ -76,6 +83,13 @@ export class Projections {
     return this.#listed?.isBeingReplaced(id) === true;
   }
 
+  /** Call it before events are sent to this child, so that they do not overtake the child's document. */
+  sendDocument(id: string): void {
+    if (this.#document === null) return;
+    const link = this.#runtime.children.get(id);
+    if (link !== undefined) this.#runtime.work.documents.sendBeforeCall(link);
+  }
+
   /** Runs the projections now, if they are due. */
   flush(): void {
     if (!this.#isDue) return;
@@ -84,11 +98,19 @@ export class Projections {
     if (snapshot === null || this.#runtime.core.isOver) return;
     const { children, document, reported, trouble } = this.#options;
     const startsChildren = snapshot.status === "active" && this.#runtime.isRunning;
-    if (document) this.#attempt("document", () => this.#document?.follow(document(snapshot))); // MPR3
-    if (children && startsChildren) this.#attempt("children", () => this.#listed?.follow(children(snapshot)));
-    if (reported) this.#attempt("reported", () => this.#report(reported(snapshot, this.#reportingChildren())));
-    if (trouble) this.#attempt("trouble", () => this.#noteTrouble(trouble(snapshot)));
+    if (children && startsChildren) this.#attempt("children", () => this.#listed?.follow(this.#listOf(snapshot)));
+    if (document) this.#attempt("document", () => this.#document?.follow(synchronous(document(snapshot)))); // MPR3
+    if (reported)
+      this.#attempt("reported", () => this.#report(synchronous(reported(snapshot, this.#reportingChildren()))));
+    if (trouble) this.#attempt("trouble", () => this.#noteTrouble(synchronous(trouble(snapshot))));
     this.#showTroubles();
+  }
+
+  #listOf(snapshot: AnyMachineSnapshot): unknown {
+    if (this.#list?.snapshot !== snapshot) {
+      this.#list = { snapshot, result: synchronous(this.#options.children?.(snapshot)) }; // MPR4
+    }
+    return this.#list.result;
   }
 
   #schedule(): void {
