@@ -135,12 +135,13 @@ it("logs nothing while it shortens a path", async () => {
 it("tells the check which outcome or timer a step was, and still feeds the node's inspector", async () => {
   const seen = new Set<string>();
   const inspected = new Set<string>();
-  const asking = { invoke: { src: "ask", onDone: "resting", onError: "resting" } };
-  const states = { asking, resting: { after: { 600_000: "asking" } } };
   const machine = setup({ actors: { ask: fromPromise(async () => 0) } }).createMachine({
     initial: "asking",
-    states,
-  } as never);
+    states: {
+      asking: { invoke: { src: "ask", onDone: "resting", onError: "resting" } },
+      resting: { after: { 600_000: "asking" } },
+    },
+  });
   const inspect = (event: InspectionEvent): void => void ("event" in event && inspected.add(event.event.type));
   await testNode((here) => createNode({ path: "a", ...here, machine, inspect }), {
     invocations: { ask: [{ output: 7 }, { error: "no" }] },

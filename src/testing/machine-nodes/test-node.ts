@@ -50,7 +50,7 @@ export async function testNode<
   return new Search(create, resolveSettings(options as MachineTestOptions)).run();
 }
 
-/** A run takes up to so many known steps in a row to reach an untried one, which is cheaper than a new node. */
+/** A _detour_ is a known step towards an untried one, which is cheaper than a new run. A run takes so many in a row. */
 const DETOURS_MAX = 2;
 
 class Search {
@@ -134,14 +134,13 @@ class Search {
     const failure = await this.#attempt(new UserErrors(), async (run) => {
       this.#machine = run.machine.original;
       let vertex = graph.locate(run);
-      for (let detours = 0; ;) {
-        const { steps, taken, machine } = run;
-        const stepWith = (wanted: string | undefined): RunStep | undefined => steps.find(({ id }) => id === wanted);
-        const isOnPath = taken.at(-1) === path[taken.length - 1];
-        const planned = isOnPath ? stepWith(path[taken.length]) : undefined;
-        const useful = planned ?? steps.find(({ id }) => graph.isUntried(vertex, id));
+      let detours = 0;
+      for (;;) {
+        const { machine } = run;
+        const useful = plannedStep(run, path) ?? run.steps.find(({ id }) => graph.isUntried(vertex, id));
         detours = useful === undefined ? detours + 1 : 0;
-        const step = useful ?? (detours <= DETOURS_MAX ? stepWith(graph.stepTowardsUntried(vertex)) : undefined);
+        if (detours > DETOURS_MAX) return;
+        const step = useful ?? stepWithId(run, graph.stepTowardsUntried(vertex));
         if (step === undefined) return;
         const contextBefore: unknown = machine.view?.context;
         lastVertex = vertex;
@@ -165,7 +164,7 @@ class Search {
   #replay(path: Path): Promise<Failure | null> {
     return this.#attempt(new UserErrors({ isReplay: true }), async (run) => {
       for (const id of path) {
-        const step = run.steps.find((each) => each.id === id);
+        const step = stepWithId(run, id);
         if (step !== undefined) await run.take(step);
       }
     });
@@ -185,4 +184,15 @@ class Search {
       }
     });
   }
+}
+
+/** The path's next step, unless the run has left the path or that step is not possible now. */
+function plannedStep(run: MachineRun, path: Path): RunStep | undefined {
+  const count = run.taken.length;
+  const isOnPath = run.taken[count - 1] === path[count - 1];
+  return isOnPath ? stepWithId(run, path[count]) : undefined;
+}
+
+function stepWithId({ steps }: MachineRun, id: string | undefined): RunStep | undefined {
+  return steps.find((step) => step.id === id);
 }

@@ -2,6 +2,7 @@
  * The steps that the tree around a node under test can take: setbacks, and the recovery from them. They come from the
  * model of `nodePaths`. There is one setback at a time.
  */
+import type { CoordinationState } from "../../../machines/node/coordination.js";
 import type { Node } from "../../tree/node/node.js";
 import { canonical, copyOf } from "../actors/canonical.js";
 import { isRecoveryStep } from "../nodes/coverage.js";
@@ -137,25 +138,34 @@ export class TreeSteps {
 
   async #take(step: Step): Promise<void> {
     const { tree } = this.#port;
-    const { node, clock, entered, stepMs, core } = tree;
-    const visit = this.#model.next(this.#visit, step);
-    const state = visit.snapshot.value;
-    const enteredBefore = entered.length;
-    const hasEntered = (wanted: string): boolean => entered.slice(enteredBefore).some((each) => each === wanted);
-    const isAsModelled = ({ id }: ModelChild, place: number): boolean =>
-      (node.child(id)?.link === "alive") === (visit.statuses[place] === "ready");
-    const isPassing = state === "FAILED" || state === "DISCONNECTED";
-    const hasArrived = (): boolean =>
-      isPassing
-        ? node.state === state || hasEntered(state)
-        : node.state === state && this.#children.every(isAsModelled);
-    this.#visit = visit;
+    const enteredBefore = tree.entered.length;
+    this.#visit = this.#model.next(this.#visit, step);
     await tree.begin(step);
     if (step.type === "stop") return;
-    const isThere = await clock.runUntil(hasArrived, { withinMs: stepMs });
-    if (state === "FAILED" && isThere) return this.#take({ type: "cleanUp" });
-    const hasFailedByItself = state !== "DISCONNECTED" && hasEntered("FAILED");
-    if (hasFailedByItself || core.isOver || core.isLeaving) this.hasLeftModel = true;
-    else if (!isThere) throw new Error(`the model enters ${state}, but the node is ${node.state} (${node.health.why})`);
+    const entered = (): readonly CoordinationState[] => tree.entered.slice(enteredBefore);
+    const hasArrived = await tree.clock.runUntil(() => this.#isAsModelled(entered()), { withinMs: tree.stepMs });
+    const { value: state } = this.#visit.snapshot;
+    if (state === "FAILED" && hasArrived) return this.#take({ type: "cleanUp" });
+    this.hasLeftModel = this.#hasEndedItself(entered());
+    if (hasArrived || this.hasLeftModel) return;
+    throw new Error(`the model enters ${state}, but the node is ${tree.node.state} (${tree.node.health.why})`);
+  }
+
+  /** `entered` has the node's states since the step began, because it only passes through FAILED and DISCONNECTED. */
+  #isAsModelled(entered: readonly CoordinationState[]): boolean {
+    const { node } = this.#port.tree;
+    const { snapshot, statuses } = this.#visit;
+    const state = snapshot.value;
+    if (state === "FAILED" || state === "DISCONNECTED") return node.state === state || entered.includes(state);
+    const hasItsStatus = ({ id }: ModelChild, place: number): boolean =>
+      (node.child(id)?.link === "alive") === (statuses[place] === "ready");
+    return node.state === state && this.#children.every(hasItsStatus);
+  }
+
+  /** Whether the machine has answered the step by failing or stopping its node. */
+  #hasEndedItself(entered: readonly CoordinationState[]): boolean {
+    const { core } = this.#port.tree;
+    const isFailureModelled = this.#visit.snapshot.value === "DISCONNECTED";
+    return core.isOver || core.isLeaving || (entered.includes("FAILED") && !isFailureModelled);
   }
 }

@@ -41,16 +41,19 @@ export class CallChains {
   readonly #rejected = new Set<CallEntry>();
   #waitingCount = 0;
   /** The calls that have ended since one had to wait, or was counted. */
-  #endedCount = 0;
+  #endedSinceNeeded = 0;
 
   constructor(sent: Iterable<CallEntry>) {
     for (const entry of sent) this.sent(entry);
   }
 
-  /** Whether it can be discarded. That is put off on a busy link, because making it reads every call. */
+  /**
+   * Whether it can be discarded. Making it again reads every call in flight, so it is kept until as many calls have ended
+   * without it being needed. That spreads the cost over those calls.
+   */
   get isIdle(): boolean {
-    const callCount = this.#waitingCount + this.#withoutCredit.size + this.#rejected.size;
-    return callCount === 0 && this.#endedCount >= this.#filed.size;
+    const isNeeded = this.#waitingCount + this.#withoutCredit.size + this.#rejected.size > 0;
+    return !isNeeded && this.#endedSinceNeeded >= this.#filed.size;
   }
 
   /** Whether the peer may yet reject a call that was sent without credit. */
@@ -63,7 +66,7 @@ export class CallChains {
   }
 
   count(call: OutgoingCall): ChainCount {
-    this.#endedCount = 0;
+    this.#endedSinceNeeded = 0;
     const chain = this.#chains.get(chainIdOf(call));
     if (chain === undefined) return { outer: 0, alike: 0 };
     const depth = chain.get(hopsOf(call));
@@ -78,7 +81,7 @@ export class CallChains {
     if (entry.state !== "queued" || hopsOf(entry.call) === 0) return;
     this.#file(entry).waiting.add(entry);
     this.#waitingCount++;
-    this.#endedCount = 0;
+    this.#endedSinceNeeded = 0;
   }
 
   sent(entry: CallEntry): void {
@@ -99,7 +102,7 @@ export class CallChains {
     const call = this.#filed.get(entry);
     if (call === undefined) return;
     this.#filed.delete(entry);
-    this.#endedCount++;
+    this.#endedSinceNeeded++;
     this.#withoutCredit.delete(entry);
     this.#rejected.delete(entry);
     const chain = this.#chains.get(chainIdOf(call)) as Chain;

@@ -73,7 +73,9 @@ export class OperationLimit {
 
   /** Whether the waiting calls would need over half of the time that a handler leaves of its timeout. */
   get isCrowded(): boolean {
-    return this.waiting > Math.max(1, (this.value * (this.load.usualTimeoutMs / this.#aimMs - 1)) / 2);
+    const handlersPerSlot = this.load.usualTimeoutMs / this.#aimMs;
+    const startableInTime = this.value * (handlersPerSlot - 1);
+    return this.waiting > Math.max(1, startableInTime / 2);
   }
 
   get #aimMs(): number {
@@ -115,24 +117,34 @@ export class OperationLimit {
     if (this.value !== Infinity) this.#steer(ranMs, nowMs);
   }
 
-  late(run: Run, { hasFailed, hadMs, isQueueLasting }: Lateness, nowMs: number): void {
-    if (this.value === Infinity && !hasFailed) return; // OL1
-    if (run.number <= this.#lastBeforeSign || !this.load.mayHaveQueued(run)) return;
-    if (this.value !== Infinity && hadMs < HAD_SHARE_MIN * this.load.usualTimeoutMs) return;
+  late(run: Run, lateness: Lateness, nowMs: number): void {
+    if (!this.#counts(run, lateness)) return;
     this.#lateInARow += 1;
-    if (this.#lateInARow < Math.min(LATE_IN_A_ROW, this.value)) return;
+    const isSign = this.#lateInARow >= Math.min(LATE_IN_A_ROW, this.value);
+    if (!isSign) return;
     if (this.value === Infinity) {
-      const isQueued = isQueueLasting || this.load.excess(hadMs) >= 1; // OL1
+      const isQueued = lateness.isQueueLasting || this.load.excess(lateness.hadMs) >= 1; // OL1
       if (!isQueued || nowMs < this.#pausedUntilMs) return;
       this.#signsInARow = 0;
     }
     this.#cut(nowMs);
   }
 
-  /** Acts on a sign of a queue (OL2). */
+  /** Whether a late handler counts towards a sign: without a limit if it failed, and under one if it had enough time. */
+  #counts(run: Run, { hasFailed, hadMs }: Lateness): boolean {
+    if (run.number <= this.#lastBeforeSign || !this.load.mayHaveQueued(run)) return false;
+    return this.value === Infinity ? hasFailed : hadMs >= HAD_SHARE_MIN * this.load.usualTimeoutMs;
+  }
+
+  /** The limit that follows a sign (OL2). */
+  get #limitAfterSign(): number {
+    if (this.#signsInARow === 0) return Math.max(SLOTS_MIN, Math.min(Math.ceil(this.value / 2), this.fitting));
+    return this.#signsInARow === 1 ? SLOTS_MIN : Infinity;
+  }
+
+  /** Acts on a sign. */
   #cut(nowMs: number): void {
-    const first = Math.max(SLOTS_MIN, Math.min(Math.ceil(this.value / 2), this.fitting));
-    this.value = [first, SLOTS_MIN][this.#signsInARow] ?? Infinity;
+    this.value = this.#limitAfterSign;
     if (this.value === Infinity) this.#pausedUntilMs = nowMs + (nowMs - this.#provenAtMs);
     this.#signsInARow += 1;
     this.#signAtMs = nowMs;
