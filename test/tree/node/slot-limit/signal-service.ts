@@ -5,7 +5,7 @@ import { recorder } from "../../../app/shop.js";
 import { work } from "../../../simulation/peaks/load.js";
 import { World } from "../kit.js";
 
-export const TIMEOUT_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 
 export interface Tools {
   readonly now: () => number;
