@@ -16,7 +16,7 @@ interface Costs {
   readonly actionMs?: number;
 }
 
-/** Virtual time stands still in a step, so the host's clock runs ahead, and that time passes before the next commit. */
+/** Virtual time does not pass in a step, so the host's clock runs ahead, and that time passes before the next commit. */
 async function hotActor(sort: string, { stepMs = 0, actionMs = 0 }: Costs = {}) {
   const cluster = new Cluster({ network: { minDelayMs: 25, maxDelayMs: 25 } });
   const { clock } = cluster.world;

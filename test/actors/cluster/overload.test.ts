@@ -69,7 +69,7 @@ test.each([0, 200])(
     const { clock } = cluster.world;
     let applied = 0;
     let busyUntilMs = 0;
-    // Virtual time stands still in a step, so the step's 20 ms pass before its commit.
+    // Virtual time does not pass in a step, so the step's 20 ms pass before its commit.
     beforeCommits(cluster.state, () => work(clock, Math.max(0, busyUntilMs - clock.now())));
     const compute = assign(() => {
       busyUntilMs = Math.max(busyUntilMs, clock.now()) + 20;

@@ -4,7 +4,7 @@ export type MachineRule =
   | "as-listed"
   /** A machine starts only after the previous machine and node at its path have ended. */
   | "runs-once"
-  /** A child that has finished stays down until it is listed anew. */
+  /** A child that has finished stays down until it is listed again. */
   | "stays-finished"
   /** A change of a list restarts only the children that it concerns. */
   | "changes-only"

@@ -56,7 +56,7 @@ export class Runs {
     return run !== undefined && isRunning(run) ? run : undefined;
   }
 
-  /** The run that has finished at the path, unless its parent's machine has restarted or it was listed anew. */
+  /** The run that has finished at the path, unless its parent's machine has restarted or it was listed again. */
   finishedAt({ path, version }: Args): Run | undefined {
     const run = this.#latest.get(path);
     const isSameListing = run?.version === version && run.lister === this.#latest.get(parentPath(path) ?? "");

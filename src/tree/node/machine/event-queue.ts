@@ -2,7 +2,7 @@
 import type { AnyEventObject } from "xstate";
 
 const EVENTS_MAX = 10_000;
-const BYTES_MAX = 16 * 1_024 * 1_024;
+const BYTES_MAX = 64 * 1_024 * 1_024;
 const BATCH_EVENTS_MAX = 256;
 
 export interface QueuedEvent {
