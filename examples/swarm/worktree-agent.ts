@@ -65,7 +65,7 @@ async function land({ id, group, lockFile, report }: WorkstreamContext, agent: A
   await git("add", "--all");
   await git("commit", "--allow-empty", "--message", id);
   await using _ = await lockFile(join(agent.repository, ".git")); // one stream lands at a time
-  await git("merge", "--no-edit", group).catch((cause: unknown) => {
+  await git("merge", "--ff", "--no-edit", group).catch((cause: unknown) => {
     throw new Error(`its work does not merge with the branch ${group}`, { cause });
   });
   await git("fetch", "--quiet", ".", `HEAD:refs/heads/${group}`);
