@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough, Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { runProgram, type RunProgramOptions } from "../../../src/index.js";
 
@@ -41,6 +42,61 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     for (const input of ["a\nb", Buffer.from("a\nb"), Readable.from(["a\n", "b"]), new Response("a\nb").body])
       expect(await linesOf("cat", [], { input: input as never })).toEqual(["a", "b"]);
     expect(await linesOf("cat", [])).toEqual([]);
+  });
+
+  test("the input is a pipe or the null device, which a program can open by name", async () => {
+    expect(await linesOf("cat", ["/dev/stdin"], { input: "a\nb" })).toEqual(["a", "b"]);
+    expect(await linesOf("readlink", ["/proc/self/fd/0"])).toEqual(["/dev/null"]);
+  });
+
+  test("takes a URL as its folder", async () => {
+    expect(await linesOf("pwd", [], { cwd: pathToFileURL("/proc") })).toEqual(["/proc"]);
+  });
+
+  test("waits for the reader of a pipe, but not for a job that holds the pipe open", async () => {
+    const script = "exec 3> >(sort | { sleep 0.3; cat; }); echo b >&3; echo a >&3; sleep 60 &";
+    expect(await linesOf("bash", ["-c", script])).toEqual(["a", "b"]);
+  });
+
+  test("a job that has inherited the input is no reader", async () => {
+    expect(await shell("exec 3<&0; (sleep 2; echo late) <&3 &", { input: "text" })).toEqual([]);
+  });
+
+  test("warns when it kills a reader that does not finish", async () => {
+    using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    const [pid] = await shell("true | sleep 60 & echo $!");
+    expect(await isRunning(pid)).toBe(false);
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("make sh wait for it"), expect.anything());
+  });
+
+  test.for([
+    ["timeout 60", false],
+    ["setsid", true],
+  ] as const)("after an abort, whether a command under %s still runs is %s", async ([wrapper, survives]) => {
+    const stop = new AbortController();
+    const onLine = (pid: string) => stop.abort(Number(pid));
+    const script = `${wrapper} sh -c 'echo $$; exec sleep 60' & wait`;
+    const pid = await runProgram("sh", ["-c", script], { signal: stop.signal, onLine }).catch((each) => each);
+    const runs = await isRunning(pid);
+    if (runs) process.kill(pid, "SIGKILL");
+    expect(runs).toBe(survives);
+  });
+
+  test("a slow onLine slows the program before the heap is full", async () => {
+    const source = new URL("../../../src/tree/supervision/run-program.ts", import.meta.url).href;
+    const program = `import { runProgram } from "${source}";
+      import { setImmediate } from "node:timers/promises";
+      let last = Promise.resolve();
+      let count = 0;
+      const store = async (row) => (count += row.length / 100) % 5 === 0 && setImmediate();
+      const onLine = (line) => {
+        const row = Array(100).fill(line);
+        return (last = last.then(() => store(row)));
+      };
+      await runProgram("seq", ["-f", "%030.0f", "200000"], { onLine });
+      console.log(count);`;
+    const flags = ["--max-old-space-size=96", "--import", "tsx", "--input-type=module", "--eval", program];
+    expect(await linesOf(process.execPath, flags, { env: { NO_COLOR: "1" } })).toEqual(["200000"]);
   });
 
   test("does not mind a program that never reads its input, and closes the stream", async () => {
@@ -123,12 +179,16 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     await expect(runProgram("echo", ["result"], hanging)).rejects.toMatchObject({ name: "TimeoutError" });
   });
 
-  test.for<object>([{ cwd: 1 }, { input: {} }, { onLine: "x" }, { signal: {} }, { shell: true }])(
-    "rejects the option %j",
-    async (options) => {
-      await expect(runProgram("true", [], options)).rejects.toMatchObject({ code: "INVALID_OPTION" });
-    },
-  );
+  test.for<object>([
+    { cwd: 1 },
+    { cwd: new URL("https://example.com") },
+    { input: {} },
+    { onLine: "x" },
+    { signal: {} },
+    { shell: true },
+  ])("rejects the option %j", async (options) => {
+    await expect(runProgram("true", [], options)).rejects.toMatchObject({ code: "INVALID_OPTION" });
+  });
 
   test("the group is killed when the calling process dies", async () => {
     const source = new URL("../../../src/tree/supervision/run-program.ts", import.meta.url).href;
