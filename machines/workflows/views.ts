@@ -10,6 +10,7 @@ import { partOf } from "./references.js";
 import type { Run } from "./run.js";
 import type { Step } from "./step.js";
 import { formatTime } from "./times.js";
+import { UNCERTAIN_UNDO_TEXT, uncertainUndosOf } from "./uncertain-undos.js";
 import { unmetCondition } from "./waits.js";
 
 type Shown = "id" | "status" | "result" | "error" | "progress" | "reason" | "by" | "startedMs" | "endedMs";
@@ -151,7 +152,7 @@ export function explain(run: Run, orchestrators: readonly string[], limit = EXPL
   const stands = `run ${id} is ${run.status}, ${progress.ended} of ${progress.total} steps have ended`;
   return {
     status: run.status,
-    explanation: `${stands}${explainOwner(run, orchestrators)}${first}${explainAwaited(run)}`,
+    explanation: `${stands}${explainOwner(run, orchestrators)}${first}${explainAwaited(run)}${explainUncertain(run)}`,
     steps,
     ...(actor !== undefined && { actor }),
     ...(run.steps.undos.some(({ record }) => record.status === "failed") && { remedy: { action: "retryUndo", id } }),
@@ -160,6 +161,11 @@ export function explain(run: Run, orchestrators: readonly string[], limit = EXPL
 
 function explainAwaited({ awaited: [id] }: Run): string {
   return id === undefined ? "" : `; the cancelled child workflow of step ${id} has not finished undoing its steps`;
+}
+
+function explainUncertain(run: Run): string {
+  const named = uncertainUndosOf(run).slice(0, NAMED_MAX);
+  return named.map(({ id }) => `; step ${id} ${UNCERTAIN_UNDO_TEXT}`).join("");
 }
 
 /** A failure that does not fail the run, or that only sums up the failures of elements. */
