@@ -1,9 +1,10 @@
 /** Watches of the store: every change, in order, once, whatever happens to hosts, connections and messages. */
 import { expect, test } from "vitest";
-import type { Node } from "../../src/index.js";
+import { createNode, memoryLog, type Node } from "../../src/index.js";
 import { hosting, type StoreVersion, type StoreWatchOptions, stores } from "../../src/services.js";
 import { codeOf } from "../../src/base/mishaps.js";
 import type { World } from "../tree/node/kit.js";
+import { SimulatedWorld } from "../../src/testing/index.js";
 import { ENGINES } from "./engines.js";
 import { hostedTree } from "./kit.js";
 
@@ -214,4 +215,18 @@ test("a watch that ends before its loop frees its place at the root", async () =
   const next = stores(a).watch("x/").next();
   await put(world, a, "x/1", 1);
   expect(await world.settle(next)).toMatchObject({ value: { key: "x/1" } });
+});
+
+test.for([0, 20, 40, 60, 80])("a write %i ms after a watch and a read is in one of the two", async (writeAtMs) => {
+  const world = new SimulatedWorld({ seed: 1, network: { minDelayMs: 20, maxDelayMs: 20 } });
+  world.process("shop", (here) => createNode({ path: "shop", ...here, ...hosting(memoryLog({ clock: here.clock })) }));
+  const till = world.process("till", (here) => createNode({ path: "shop.till", ...here }));
+  await world.run(3_000);
+  const { seen } = reader(till, "price");
+  const reading = stores(till).get("price");
+  await world.run(writeAtMs);
+  const writing = stores(world.node("shop")).put("price", 35);
+  await world.run(1_000);
+  await writing;
+  expect([(await reading)?.value, ...seen]).toContain(35);
 });
