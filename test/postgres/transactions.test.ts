@@ -407,3 +407,16 @@ it("the guide's pool survives a checked-out client whose session the server ends
   await expect.poll(() => errors).toContainEqual(expect.objectContaining({ code: "25P03" }));
   await expect(client.query("commit")).rejects.toThrow("not queryable");
 });
+
+it("warns when a result is awaited inside the transaction that creates its task", async () => {
+  const own = recorder();
+  const settings = { name: "early", storage, schema: "early", failoverMs: 600_000, tasks: { mail: () => "sent" } };
+  await using early = await startApp({ ...settings, logger: own.logger });
+  const transaction = await begin();
+  const { id, result } = await early.tasks.create("mail", null, { transaction });
+  const waiting = result.then(String);
+  const warnedOf = () => own.warnings.filter(({ event }) => event === "task.uncommitted");
+  await expect.poll(warnedOf, { timeout: 30_000 }).toMatchObject([{ task: id, type: "mail" }]);
+  await transaction.query("commit");
+  expect(await waiting).toBe("sent");
+});
