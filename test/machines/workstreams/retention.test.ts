@@ -87,3 +87,12 @@ it("reports the group that groupsMax removes only if it had files", () => {
   expect(open(withFiles, "next").evicted).toMatchObject({ name: "g", cause: "groupsMax" });
   expect(open(without, "next").evicted).toBeUndefined();
 });
+
+it("groupsMax removes a newer group without files before an older one with files", () => {
+  const host = endedBy("a failed merge", { groupsMax: 2 });
+  const { id: group } = open(host, "newer");
+  host.say("boss", "group.cancel", { group, reason: "not needed" });
+  host.doChores(({ kind }) => kind === "tidy");
+  expect(open(host, "next")).toMatchObject({ isNew: true });
+  expect(namesAt(host).toSorted()).toEqual(["g", "next"]);
+});
