@@ -1,6 +1,7 @@
 import { beforeEach, expect, it } from "vitest";
-import { type Node, pool } from "../../../src/index.js";
+import { createNode, type Node, pool } from "../../../src/index.js";
 import { loggerFrom } from "../../../src/base/logging/logger.js";
+import { SimulatedWorld } from "../../../src/testing/index.js";
 import { documentsOf, Fleet, type Options } from "./fleet-kit.js";
 
 const LARGE = "7".repeat(50_000);
@@ -187,4 +188,30 @@ it.each<[string, (price: number) => unknown]>([
   const price = hq.command("a", "price", null, { idempotent: true, timeoutMs: 90_000 });
   await fleet.heal();
   expect(await price).toBe(45);
+});
+
+it.each<[string, (text: string) => unknown]>([
+  ["a shared document", (text) => text],
+  ["its own document", (text) => () => text],
+])("a call from a child.changed listener finds a reconnected child with %s", async (_, documentOf) => {
+  const world = new SimulatedWorld({ seed: 4, network: { minDelayMs: 5, maxDelayMs: 10 } });
+  const house = world.process("house", (here) => createNode({ path: "house", ...here, logger: "silent" }));
+  for (const id of ["front", "back"])
+    world.process(id, (here) => {
+      const commands = { rules: (): unknown => door.synced?.document };
+      const door: Node = createNode({ path: `house.${id}`, ...here, logger: "silent", commands });
+      return door;
+    });
+  house.synchronize(documentOf("old"));
+  await world.run(5_000);
+  world.network.partition(["house"], ["back"]);
+  house.synchronize(documentOf("new"));
+  await world.run(120_000);
+  const answers: Promise<unknown>[] = [];
+  house.on("child.changed", ({ id, state }) => {
+    if (id === "back" && state === "alive") answers.push(house.command(id, "rules"));
+  });
+  world.network.heal();
+  await world.run(60_000);
+  expect(await Promise.all(answers)).toEqual(["new"]);
 });
