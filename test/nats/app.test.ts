@@ -56,6 +56,17 @@ it.concurrent("runs the shop on PostgreSQL and NATS", async () => {
   expect(await runShopTwice({ name: "both", storage, nats })).toEqual([]);
 });
 
+it.concurrent("rejects a replica whose root works on another database, and admits one of the same", async () => {
+  await using _production = await startShop({ ...on("twice"), nats });
+  const staging = { ...on("twice"), storage: storage.replace(/postgres$/, "template1") };
+  await expect(startShop({ ...staging, nats })).rejects.toThrow(
+    "already runs on this NATS account with another database",
+  );
+  await using second = await startShop({ ...on("twice"), nats });
+  await using apart = await startShop({ ...staging, nats: { servers: nats, namespace: "staging" } });
+  expect([second.isRoot, apart.isRoot]).toEqual([false, true]);
+});
+
 it.concurrent("rejects the other transport until all replicas have stopped, and keeps the data", async () => {
   const first = await startShop(on("moving"));
   await expect(startShop({ ...on("moving"), nats })).rejects.toThrow(/^nats must be left out.*stop all replicas/);
