@@ -68,3 +68,15 @@ test("a checkpoint in a full quota makes its task dead at once", async () => {
   expect(String(await world.failure(result))).toContain("raise bytesMax");
   expect(await world.settle(tasks(hq).explain(id))).toMatchObject({ state: "dead", attempts: 1 });
 });
+
+test.for([
+  ["!prices/secret/*", 1],
+  ["prices/**", 1],
+  ["prices.>", 1],
+  ["prices/", 1],
+  ["prices/*", 0],
+] as const)("the grant %s is logged %i times", async ([name, count]) => {
+  const { world, leeds, warnings } = await confinedTree({ reads: [name] });
+  await verdictOf(world, stores(leeds).get("prices/tea"));
+  expect(warnings.filter(({ message }) => message.includes("nothing can be excluded"))).toHaveLength(count);
+});

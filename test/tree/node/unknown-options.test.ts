@@ -3,6 +3,8 @@ import { expect, expectTypeOf, test, vi } from "vitest";
 import { known, knownKeys, knownOptions } from "../../../src/base/option-checks.js";
 import type { AllNodeOptions } from "../../../src/tree/node/machine/children.js";
 import { NODE_OPTIONS } from "../../../src/tree/node/options/resolve-options.js";
+import { natsPermissions } from "../../../src/nats.js";
+import { testApp } from "../../../src/testing/index.js";
 import { World } from "./kit.js";
 import { fields } from "../../../src/workflows/definition/fields.js";
 import type { MessageFormat } from "../../../src/tree/protocol/call-formats.js";
@@ -82,4 +84,16 @@ test.for([
   const world = new World();
   for (const path of ["shop", "depot"]) world.node({ path, ...(options as object) });
   expect(warn.mock.calls.map(([warning]) => String(warning))).toEqual([expect.stringContaining(text)]);
+});
+
+test("natsPermissions() warns about confine for confined", () => {
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  natsPermissions("hq.leeds", { tree: "hq", subtree: true, confine: true } as never);
+  expect(String(warn.mock.calls[0]?.[0])).toMatch(/ignores an option: confine must be one of .*confined/);
+});
+
+test("an application warns about confine under parts.node alone", async () => {
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  await using _ = await testApp({ name: "shop", logger: "silent", parts: { node: { confine: () => ({}) } } });
+  expect(String(warn.mock.calls[0]?.[0])).toContain("parts.node.confine must be beside parts.root.confine");
 });
