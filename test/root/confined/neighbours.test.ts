@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { clientOf } from "../../../src/coordination/client/client.js";
 import { type Node, pool } from "../../../src/index.js";
-import { elections, locks, stores, tasks } from "../../../src/services.js";
+import { barriers, elections, locks, stores, tasks } from "../../../src/services.js";
 import { confinedTree, shopGrant, verdictOf } from "./kit.js";
 
 const FORBIDDEN = { refusal: { code: "FORBIDDEN" } };
@@ -106,6 +106,20 @@ describe("a child that was trusted for a while", () => {
     await world.settle(take(leeds));
     confineAgain();
     expect(await verdictOf(world, take(hq))).toBe("ok");
+  });
+
+  test("loses its seat at a barrier", async () => {
+    const { world, hq, leeds, confineAgain } = await trustedShop();
+    const open = (node: Node) => world.settle(barriers(node).open("opening", { participants: 2 }));
+    const [seated] = [await open(leeds), await open(hq)];
+    const arrival = seated.arrive();
+    const ended = arrival.then(
+      () => "passed",
+      () => "rejected",
+    );
+    await world.run(1_000);
+    confineAgain();
+    expect(await world.settle(ended)).toBe("rejected");
   });
 
   test("has the keys that it wrote meanwhile counted", async () => {
