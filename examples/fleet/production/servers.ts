@@ -3,15 +3,19 @@ import { clientPermissions, natsPermissions } from "fractal-tree/nats";
 import { z } from "zod";
 import { TREE } from "../contract.js";
 
-const Address = z.string().regex(/^\S+:\d+$/, "must be host:port");
+const Address = z.string().regex(/^[^\s/@]+:\d+$/, "must be host:port, without a scheme or a login");
 
 /** A hub server's addresses: for head office, for the other hub servers, and for the sites. */
 const Hub = z.strictObject({ name: z.string().regex(/^[\w-]+$/), client: Address, route: Address, leaf: Address });
 type Hub = z.infer<typeof Hub>;
 
+function haveOwnNames(hubs: readonly Hub[]): boolean {
+  return new Set(hubs.map(({ name }) => name)).size === hubs.length;
+}
+
 /** The hub servers, and the paths of the TLS files on the machines. A site needs only `caFile`. */
 export const Network = z.strictObject({
-  hubs: z.array(Hub).min(3),
+  hubs: z.array(Hub).min(3).refine(haveOwnNames, "each hub server needs a name of its own"),
   caFile: z.string(),
   certFile: z.string(),
   keyFile: z.string(),
