@@ -230,3 +230,11 @@ test.for([0, 20, 40, 60, 80])("a write %i ms after a watch and a read is in one 
   await writing;
   expect([(await reading)?.value, ...seen]).toContain(35);
 });
+
+test("a write does not overtake a read that waits for a watch", async () => {
+  const { world, a } = await hostedTree();
+  await put(world, a, "coupon", 1);
+  reader(a, "other/");
+  const [read] = await world.settle(Promise.all([stores(a).get("coupon"), stores(a).delete("coupon")]));
+  expect(read?.value).toBe(1);
+});
