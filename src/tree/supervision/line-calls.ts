@@ -2,11 +2,10 @@
 import type { Readable } from "node:stream";
 import { getHeapStatistics } from "node:v8";
 
-/**
- * The output pauses when this many promises are pending and half of the heap is used. A count alone would hang a reader
- * whose promises wait for later lines, as one that stores them in batches does.
- */
+/** The output pauses when this many promises are pending and half of the heap is used. */
 const PENDING_MAX = 10_000;
+/** If no promise settles in a pause this long, they probably wait for later lines, as in a batch. In milliseconds. */
+const STALL_MS = 3_000;
 /** The heap is measured once in this many lines. */
 const MEASURE_EVERY = 1_000;
 /** The part of the heap's limit that is reserved for new objects, at most. */
@@ -17,6 +16,9 @@ export class LineCalls {
   readonly #fail: (error: unknown) => void;
   readonly #pending = new Set<Promise<unknown>>();
   #paced: Readable | null = null;
+  #pendingMax = PENDING_MAX;
+  /** Runs while the output is paused. */
+  #stallTimer: NodeJS.Timeout | null = null;
 
   /** `fail` gets what `onLine` throws or rejects with. */
   constructor(onLine: ((line: string) => unknown) | undefined, fail: (error: unknown) => void) {
@@ -39,7 +41,7 @@ export class LineCalls {
   }
 
   endPacing(): void {
-    this.#paced?.resume();
+    this.#resume();
     this.#paced = null;
   }
 
@@ -51,12 +53,31 @@ export class LineCalls {
   #follow(result: Promise<unknown>): void {
     const call: Promise<unknown> = result.catch(this.#fail).finally(() => this.#forget(call));
     const { size } = this.#pending.add(call);
-    if (size >= PENDING_MAX && size % MEASURE_EVERY === 0 && isHeapShort()) this.#paced?.pause();
+    if (size >= this.#pendingMax && size % MEASURE_EVERY === 0 && isHeapShort()) this.#pause();
   }
 
   #forget(call: Promise<unknown>): void {
     this.#pending.delete(call);
-    if (this.#pending.size < PENDING_MAX) this.#paced?.resume();
+    if (this.#pending.size < this.#pendingMax) this.#resume();
+    else this.#stallTimer?.refresh();
+  }
+
+  #pause(): void {
+    if (this.#paced === null) return;
+    this.#paced.pause();
+    this.#stallTimer ??= setTimeout(() => this.#allowLargerBatch(), STALL_MS);
+  }
+
+  #allowLargerBatch(): void {
+    this.#pendingMax = 2 * this.#pending.size;
+    this.#resume();
+  }
+
+  #resume(): void {
+    if (this.#stallTimer === null) return;
+    clearTimeout(this.#stallTimer);
+    this.#stallTimer = null;
+    this.#paced?.resume();
   }
 }
 

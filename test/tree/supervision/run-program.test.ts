@@ -58,6 +58,32 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     expect(await linesOf("bash", ["-c", script])).toEqual(["a", "b"]);
   });
 
+  test("a reader's children may finish too", async () => {
+    const script = "echo a > >(xargs sh -c 'sleep 0.3; echo $0')";
+    expect(await linesOf("bash", ["-c", script])).toEqual(["a"]);
+  });
+
+  test("the end of a background pipeline does not take its killed writer for the end of the data", async () => {
+    expect(await shell("sleep 60 | { cat; echo complete; } & sleep 0.1")).toEqual([]);
+  });
+
+  test("a reader may finish although a later job has inherited its pipe", async () => {
+    expect(await linesOf("bash", ["-c", "exec > >(sort); echo b; echo a; sleep 60 &"])).toEqual(["a", "b"]);
+  });
+
+  test("promises that wait for later lines get them, also in a heap that other data fills", async () => {
+    const source = new URL("../../../src/tree/supervision/run-program.ts", import.meta.url).href;
+    const program = `import { runProgram } from "${source}";
+      globalThis.cache = Array.from({ length: 100 }, () => Array(100_000).fill(0.5));
+      let store;
+      const stored = new Promise((resolve) => (store = resolve));
+      const onLine = (line) => (Number(line) === 19_000 && store(), stored);
+      await runProgram("seq", ["-f", "%0100.0f", "19000"], { onLine });
+      console.log("stored");`;
+    const flags = ["--max-old-space-size=160", "--import", "tsx", "--input-type=module", "--eval", program];
+    expect(await linesOf(process.execPath, flags)).toEqual(["stored"]);
+  });
+
   test("a job that has inherited the input is no reader", async () => {
     expect(await shell("exec 3<&0; (sleep 2; echo late) <&3 &", { input: "text" })).toEqual([]);
   });
