@@ -57,14 +57,14 @@ it.concurrent("runs the shop on PostgreSQL and NATS", async () => {
 });
 
 it.concurrent("rejects a replica whose root works on another database, and admits one of the same", async () => {
-  await using _production = await startShop({ ...on("twice"), nats });
-  const staging = { ...on("twice"), storage: storage.replace(/postgres$/, "template1") };
+  await using production = await startShop({ ...on("copied"), nats });
+  const staging = { ...on("copied"), storage: storage.replace("/postgres?", "/template1?") };
   await expect(startShop({ ...staging, nats })).rejects.toThrow(
     "already runs on this NATS account with another database",
   );
-  await using second = await startShop({ ...on("twice"), nats });
+  await using second = await startShop({ ...on("copied"), nats });
   await using apart = await startShop({ ...staging, nats: { servers: nats, namespace: "staging" } });
-  expect([second.isRoot, apart.isRoot]).toEqual([false, true]);
+  expect([production.isRoot, second.isRoot, apart.isRoot]).toEqual([true, false, true]);
 });
 
 it.concurrent("rejects the other transport until all replicas have stopped, and keeps the data", async () => {

@@ -413,7 +413,7 @@ it("warns when a result is awaited inside the transaction that creates its task"
   const settings = { name: "early", storage, schema: "early", failoverMs: 600_000, tasks: { mail: () => "sent" } };
   await using early = await startApp({ ...settings, logger: own.logger });
   const transaction = await begin();
-  const { id, result } = await early.tasks.create("mail", null, { transaction });
+  const { id, result } = await early.tasks.create({ type: "mail", transaction });
   const waiting = result.then(String);
   const warnedOf = () => own.warnings.filter(({ event }) => event === "task.uncommitted");
   await expect.poll(warnedOf, { timeout: 30_000 }).toMatchObject([{ task: id, type: "mail" }]);

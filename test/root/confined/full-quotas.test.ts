@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { linkTasks, startApp } from "../../../src/app.js";
 import { createNode, memoryLog } from "../../../src/index.js";
-import { hosting, tasks } from "../../../src/services.js";
+import { hosting, type TaskContext, tasks } from "../../../src/services.js";
 import { SimulatedWorld } from "../../../src/testing/index.js";
 import { confinedTree, verdictOf } from "./kit.js";
 
@@ -40,7 +40,7 @@ test("an open shop sends one sale at a time while offline shops fill its region'
   expect(await settle(tasks(office).list())).toHaveLength(6);
 
   const booked: unknown[] = [];
-  await settle(tasks(office).work({ sale: ({ site }) => void booked.push(site) }));
+  await settle(tasks(office).work({ sale: ({ site }: TaskContext) => void booked.push(site) }));
   await world.run(120_000);
   expect(booked.filter((site) => site === "hq.north.airport")).toHaveLength(3);
 });
