@@ -2,8 +2,9 @@
  * An undo is uncertain if its step may have had its effect without completing, such as a payment that timed out. Only
  * completed steps are undone, so a person must check that effect.
  */
-import type { Run } from "./run.js";
+import type { RunStatus } from "./lifecycles.js";
 import type { Step } from "./step.js";
+import type { Steps } from "./steps.js";
 import { hasUnknownOutcome } from "./unknown-outcome.js";
 
 /** The entry of `waitsFor` by which a run with such steps is found. */
@@ -12,7 +13,13 @@ export const UNCERTAIN_UNDO = "outcome";
 export const UNCERTAIN_UNDO_TEXT = "may have had its effect without completing, so its undo has not run";
 
 /** Only a run that has failed or was cancelled has any. */
-export function uncertainUndosOf({ status, steps }: Run): readonly Step[] {
+export function uncertainUndosOf({
+  status,
+  steps,
+}: {
+  readonly status: RunStatus;
+  readonly steps: Steps;
+}): readonly Step[] {
   if (status !== "failed" && status !== "cancelled") return [];
   return [...steps.byId.values()].filter(isUncertain);
 }

@@ -146,7 +146,11 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
     name: "freed-quota-stays-full",
     bug: "items that have gone still count against the quota",
     edits: [
-      { file: "machines/grants/quotas.ts", find: " || exceededLimit(scope, usage, added) !== null)", replace: ")" },
+      {
+        file: "machines/grants/quotas.ts",
+        find: " || exceededLimit(scope, usage, added, replaced) !== null)",
+        replace: ")",
+      },
     ],
     withinSeeds: 60,
   },
