@@ -2,10 +2,10 @@
 import type { Readable } from "node:stream";
 import { getHeapStatistics } from "node:v8";
 
-/** The output pauses when this many promises are pending and half of the heap is used. */
+/** The output pauses when this many promises are pending, and they have taken half of the heap that was free. */
 const PENDING_MAX = 10_000;
-/** If no promise settles in a pause this long, they probably wait for later lines, as in a batch. In milliseconds. */
-const STALL_MS = 3_000;
+/** The promises may wait for later lines, as in a batch. So if none settles for this many milliseconds, some more are read. */
+const STALL_MS = 1_000;
 /** The heap is measured once in this many lines. */
 const MEASURE_EVERY = 1_000;
 /** The part of the heap's limit that is reserved for new objects, at most. */
@@ -16,7 +16,8 @@ export class LineCalls {
   readonly #fail: (error: unknown) => void;
   readonly #pending = new Set<Promise<unknown>>();
   #paced: Readable | null = null;
-  #pendingMax = PENDING_MAX;
+  /** The least use of the heap that was measured. It is taken for the other data of the process. */
+  #otherBytes = Infinity;
   /** Runs while the output is paused. */
   #stallTimer: NodeJS.Timeout | null = null;
 
@@ -53,24 +54,28 @@ export class LineCalls {
   #follow(result: Promise<unknown>): void {
     const call: Promise<unknown> = result.catch(this.#fail).finally(() => this.#forget(call));
     const { size } = this.#pending.add(call);
-    if (size >= this.#pendingMax && size % MEASURE_EVERY === 0 && isHeapShort()) this.#pause();
+    if (size % MEASURE_EVERY !== 0) return;
+    const isShort = this.#isHeapShort();
+    if (isShort && size >= PENDING_MAX) this.#pause();
+  }
+
+  #isHeapShort(): boolean {
+    const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = getHeapStatistics();
+    const lastingBytes = Math.max(limitBytes - YOUNG_BYTES, limitBytes / 2);
+    this.#otherBytes = Math.min(this.#otherBytes, usedBytes);
+    return usedBytes > (this.#otherBytes + lastingBytes) / 2;
   }
 
   #forget(call: Promise<unknown>): void {
     this.#pending.delete(call);
-    if (this.#pending.size < this.#pendingMax) this.#resume();
+    if (this.#pending.size < PENDING_MAX) this.#resume();
     else this.#stallTimer?.refresh();
   }
 
   #pause(): void {
     if (this.#paced === null) return;
     this.#paced.pause();
-    this.#stallTimer ??= setTimeout(() => this.#allowLargerBatch(), STALL_MS);
-  }
-
-  #allowLargerBatch(): void {
-    this.#pendingMax = 2 * this.#pending.size;
-    this.#resume();
+    this.#stallTimer ??= setTimeout(() => this.#resume(), STALL_MS);
   }
 
   #resume(): void {
@@ -79,10 +84,4 @@ export class LineCalls {
     this.#stallTimer = null;
     this.#paced?.resume();
   }
-}
-
-function isHeapShort(): boolean {
-  const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = getHeapStatistics();
-  const lastingBytes = Math.max(limitBytes - YOUNG_BYTES, limitBytes / 2);
-  return usedBytes > lastingBytes / 2;
 }

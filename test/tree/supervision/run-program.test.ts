@@ -108,11 +108,11 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     expect(runs).toBe(survives);
   });
 
-  test("a slow onLine slows the program before the heap is full", async () => {
+  test("a slow onLine slows the program before the heap is full", { timeout: 90_000 }, async () => {
     const source = new URL("../../../src/tree/supervision/run-program.ts", import.meta.url).href;
     const program = `import { runProgram } from "${source}";
-      import { setImmediate } from "node:timers/promises";
-      let last = Promise.resolve();
+      import { setImmediate, setTimeout } from "node:timers/promises";
+      let last = setTimeout(8_000); // the database is busy at first
       let count = 0;
       const store = async (row) => (count += row.length / 100) % 5 === 0 && setImmediate();
       const onLine = (line) => {
