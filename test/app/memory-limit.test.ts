@@ -8,7 +8,7 @@ import { ADMISSION_SHARE } from "../../src/actors/live/live-memory.js";
 import { actorKind, type App, liveKind, startApp } from "../../src/app.js";
 import { MemoryLimit } from "../../src/app/storage/memory-limit.js";
 import { resolveAppOptions } from "../../src/app/options/options.js";
-import { type Memory, memoryOfProcess } from "../../src/app/storage/process-memory.js";
+import { type Memory, memoryOfProcess } from "../../src/base/process-memory.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { double, recorder } from "./shop.js";
 

@@ -8,7 +8,7 @@ import type { Footprint } from "../../../machines/log/footprint.js";
 import { RateLimit } from "../../base/time/rate-limit.js";
 import { HeapGuard, oldGenerationUsedBytes } from "./heap-guard.js";
 import type { ResolvedAppOptions } from "../options/options.js";
-import type { Memory } from "./process-memory.js";
+import type { Memory } from "../../base/process-memory.js";
 
 interface Usage {
   /** Of the limit. The replica is full at 1. */

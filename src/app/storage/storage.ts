@@ -6,7 +6,7 @@ import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "../closers.js";
 import { MemoryLimit } from "./memory-limit.js";
 import type { ResolvedAppOptions } from "../options/options.js";
-import { memoryOfProcess } from "./process-memory.js";
+import { memoryOfProcess } from "../../base/process-memory.js";
 import { logStorage } from "./storage-log.js";
 
 /** Each set-up's modules are loaded only when it is used. All that was opened is in `closers`, also after a failure. */

@@ -1,21 +1,30 @@
-/** Calls the `onLine` of `runProgram`, and keeps its pending promises from filling the heap. */
+/**
+ * Calls the `onLine` of `runProgram`, and keeps its pending promises from filling the heap.
+ *
+ * The output pauses when many lines are pending, and they have taken half of the heap that was free. Their promises may
+ * wait for later lines, as in a batch. So after a _stall_, in which none settles, some more lines are read.
+ */
 import type { Readable } from "node:stream";
 import { getHeapStatistics } from "node:v8";
+import { memoryOfProcess } from "../../base/process-memory.js";
 
-/** The output pauses when this many promises are pending, and they have taken half of the heap that was free. */
-const PENDING_MAX = 10_000;
-/** The promises may wait for later lines, as in a batch. So if none settles for this many milliseconds, some more are read. */
+/** Sizes are estimates: a pending line counts as its length plus this many bytes. */
+const LINE_BYTES = 200;
+/** Fewer pending bytes than these are not the reason for a full heap. */
+const PENDING_BYTES_MIN = 2_000_000;
+const MEASURE_EVERY_BYTES = 200_000;
 const STALL_MS = 1_000;
-/** The heap is measured once in this many lines. */
-const MEASURE_EVERY = 1_000;
-/** The part of the heap's limit that is reserved for new objects, at most. */
-const YOUNG_BYTES = 192 * 2 ** 20;
+/** The stall once three quarters of the free heap are taken. The rest must last until a busy database is back. */
+const LONG_STALL_MS = 30_000;
 
 export class LineCalls {
   readonly #onLine: ((line: string) => unknown) | undefined;
   readonly #fail: (error: unknown) => void;
   readonly #pending = new Set<Promise<unknown>>();
+  #pendingBytes = 0;
+  #unmeasuredBytes = 0;
   #paced: Readable | null = null;
+  #heapBytes: number | undefined;
   /** The least use of the heap that was measured. It is taken for the other data of the process. */
   #otherBytes = Infinity;
   /** Runs while the output is paused. */
@@ -30,7 +39,7 @@ export class LineCalls {
   call(line: string): void {
     try {
       const result = this.#onLine?.(line);
-      if (result instanceof Promise) this.#follow(result);
+      if (result instanceof Promise) this.#follow(result, line.length + LINE_BYTES);
     } catch (error) {
       this.#fail(error);
     }
@@ -51,31 +60,37 @@ export class LineCalls {
     return Promise.all(this.#pending);
   }
 
-  #follow(result: Promise<unknown>): void {
-    const call: Promise<unknown> = result.catch(this.#fail).finally(() => this.#forget(call));
-    const { size } = this.#pending.add(call);
-    if (size % MEASURE_EVERY !== 0) return;
-    const isShort = this.#isHeapShort();
-    if (isShort && size >= PENDING_MAX) this.#pause();
+  #follow(result: Promise<unknown>, bytes: number): void {
+    const call: Promise<unknown> = result.catch(this.#fail).finally(() => this.#forget(call, bytes));
+    this.#pending.add(call);
+    this.#pendingBytes += bytes;
+    this.#unmeasuredBytes += bytes;
+    if (this.#unmeasuredBytes < MEASURE_EVERY_BYTES) return;
+    this.#unmeasuredBytes = 0;
+    const share = this.#takenShareOfHeap();
+    if (share <= 1 / 2 || this.#pendingBytes < PENDING_BYTES_MIN) return;
+    this.#pause(share > 3 / 4 ? LONG_STALL_MS : STALL_MS);
   }
 
-  #isHeapShort(): boolean {
-    const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = getHeapStatistics();
-    const lastingBytes = Math.max(limitBytes - YOUNG_BYTES, limitBytes / 2);
+  /** Returns how much of the heap that was free is now in use. */
+  #takenShareOfHeap(): number {
+    const usedBytes = getHeapStatistics().used_heap_size;
+    this.#heapBytes ??= memoryOfProcess().heapBytes;
     this.#otherBytes = Math.min(this.#otherBytes, usedBytes);
-    return usedBytes > (this.#otherBytes + lastingBytes) / 2;
+    return (usedBytes - this.#otherBytes) / Math.max(1, this.#heapBytes - this.#otherBytes);
   }
 
-  #forget(call: Promise<unknown>): void {
+  #forget(call: Promise<unknown>, bytes: number): void {
     this.#pending.delete(call);
-    if (this.#pending.size < PENDING_MAX) this.#resume();
+    this.#pendingBytes -= bytes;
+    if (this.#pendingBytes < PENDING_BYTES_MIN) this.#resume();
     else this.#stallTimer?.refresh();
   }
 
-  #pause(): void {
-    if (this.#paced === null) return;
+  #pause(stallMs: number): void {
+    if (this.#paced === null || this.#stallTimer !== null) return;
     this.#paced.pause();
-    this.#stallTimer ??= setTimeout(() => this.#resume(), STALL_MS);
+    this.#stallTimer = setTimeout(() => this.#resume(), stallMs);
   }
 
   #resume(): void {

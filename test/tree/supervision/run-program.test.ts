@@ -108,9 +108,16 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     expect(runs).toBe(survives);
   });
 
-  test("a slow onLine slows the program before the heap is full", { timeout: 90_000 }, async () => {
-    const source = new URL("../../../src/tree/supervision/run-program.ts", import.meta.url).href;
-    const program = `import { runProgram } from "${source}";
+  test.for([
+    { lines: 200_000, length: 30, youngFlags: [] },
+    { lines: 200_000, length: 30, youngFlags: ["--max-semi-space-size=128"] },
+    { lines: 4_000, length: 50_000, youngFlags: [] },
+  ])(
+    "a slow onLine slows the program before the heap is full: $lines lines, $youngFlags",
+    { timeout: 90_000 },
+    async ({ lines, length, youngFlags }) => {
+      const source = new URL("../../../src/tree/supervision/run-program.ts", import.meta.url).href;
+      const program = `import { runProgram } from "${source}";
       import { setImmediate, setTimeout } from "node:timers/promises";
       let last = setTimeout(8_000); // the database is busy at first
       let count = 0;
@@ -119,11 +126,13 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
         const row = Array(100).fill(line);
         return (last = last.then(() => store(row)));
       };
-      await runProgram("seq", ["-f", "%030.0f", "200000"], { onLine });
+      await runProgram("seq", ["-f", "%0${length}.0f", "${lines}"], { onLine });
       console.log(count);`;
-    const flags = ["--max-old-space-size=96", "--import", "tsx", "--input-type=module", "--eval", program];
-    expect(await linesOf(process.execPath, flags, { env: { NO_COLOR: "1" } })).toEqual(["200000"]);
-  });
+      const heapFlags = ["--max-old-space-size=96", ...youngFlags];
+      const flags = [...heapFlags, "--import", "tsx", "--input-type=module", "--eval", program];
+      expect(await linesOf(process.execPath, flags, { env: { NO_COLOR: "1" } })).toEqual([String(lines)]);
+    },
+  );
 
   test("does not mind a program that never reads its input, and closes the stream", async () => {
     const input = new PassThrough();
