@@ -1,9 +1,13 @@
 /** One member on a real folder. */
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { expect, it } from "vitest";
 import { elect, memoryTransport, type Term } from "../../../src/index.js";
 import { raftLog, type RaftLogOptions } from "../../../src/raft.js";
+import { Folder } from "../../../src/log/raft/storage/folder.js";
 import { recover } from "../../../src/log/raft/storage/wal-format.js";
 import { scratchFolder } from "./folders.js";
 import { get, put } from "./kit.js";
@@ -144,4 +148,19 @@ it("acknowledges nothing once its folder was deleted under it", async () => {
   rmSync(dir, { recursive: true });
   await expect(put(term, "lost")).rejects.toBeInstanceOf(Error);
   expect((await log.ended).reason).toBe("diskLost");
+});
+
+it("keeps an open folder from the garbage collector until it is closed", async () => {
+  using scratch = scratchFolder();
+  const dropped = new WeakRef(new Folder({ dir: scratch.path, member: "main" }));
+  const survivesCollection = async () => {
+    await setImmediate();
+    setFlagsFromString("--expose-gc");
+    (runInNewContext("gc") as () => void)();
+    return dropped.deref() !== undefined;
+  };
+  await dropped.deref()?.open();
+  expect(await survivesCollection()).toBe(true);
+  await dropped.deref()?.close();
+  expect(await survivesCollection()).toBe(false);
 });

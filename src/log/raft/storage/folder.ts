@@ -26,6 +26,9 @@ const SYNC_FLAG = process.platform === "linux" ? constants.O_DSYNC : 0;
 /** How long writes wait for a blocked checkpoint before it is postponed. A scanner opens every new file for a moment. */
 const BLOCKED_CHECKPOINT_MS = 250;
 
+/** A program may drop its log without closing it. Node warns if the file is then collected, and means to throw (DEP0137). */
+const openFolders = new Set<Folder>();
+
 export interface FolderOwner extends Whose {
   readonly onWarning?: (warning: Error) => void;
 }
@@ -82,6 +85,7 @@ export class Folder implements Disk {
     const { dir } = this.#whose;
     await makeFolder(dir);
     this.#lock = await lockFolder(this.#whose);
+    openFolders.add(this);
     if (!this.hasStrongLock) this.#whose.onWarning?.(weakLockWarning(dir));
     await this.#removeDraft();
     this.#file = await unlessMissing(open(this.#path, "r"));
@@ -188,6 +192,7 @@ export class Folder implements Disk {
       await this.#file?.close();
     } finally {
       this.#isClosed = true;
+      openFolders.delete(this);
       if (!this.#isLockRetained) await this.#lock?.release();
     }
   }
