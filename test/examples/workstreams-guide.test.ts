@@ -26,6 +26,7 @@ async function commitAll(cwd: string): Promise<(...args: string[]) => string> {
   git("init", "--quiet");
   git("config", "user.name", "Test");
   git("config", "user.email", "test@example.com");
+  git("config", "merge.ff", "only"); // A common setting, which the recipe must override.
   git("add", "--all");
   git("commit", "--message", "start");
   return git;
