@@ -1,9 +1,13 @@
 /** An application on PostgreSQL and NATS that confines its root's other children. */
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, actors, logActors } from "../../src/actors.js";
 import { liveActors } from "../../src/actors/live/live.js";
 import { type App, type AppOptions, liveKind, startApp } from "../../src/app.js";
+import { withBacklog } from "../../src/cli/backup/backlog-file.js";
 import { dashboard } from "../../src/dashboard.js";
 import { createClient, createNode, type Grant, memoryLog, type Node } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
@@ -11,7 +15,8 @@ import { TOKEN_HEADER } from "../../src/operations/dashboard/wire.js";
 import { barriers, elections, replicas, schedules, stores, tasks, workstreams } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
 import { examined } from "../cli/doctor-kit.js";
-import { loadRelease } from "../compat/releases.js";
+import { runCli } from "../cli/run-cli.js";
+import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
@@ -131,6 +136,74 @@ describe("the quota of unfinished tasks", () => {
 
     await using _ = await startApp(options);
     expect(await fillQuota(shop)).toHaveLength(ITEMS_MAX);
+  });
+});
+
+describe("after a restore", () => {
+  type Options = ReturnType<typeof newApplication>;
+
+  async function fillAndStop(release: string, options: Options): Promise<void> {
+    await using _ = await (await loadRelease(release)).startApp(options);
+    await using shop = await startShop(options.name);
+    await fillQuota(shop);
+  }
+
+  /** Returns the backup's file. */
+  async function backUp(release: string, { name, schema }: Options): Promise<string> {
+    const api = await loadRelease(release);
+    const folder = await mkdtemp(join(tmpdir(), "confined-"));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    const file = join(folder, "hq.backup");
+    const source = { connectionString: storage, schema };
+    await using log = api.postgresLog(source);
+    await withBacklog(source, { log: name, file }, () => api.backupLog(name, { log, file }));
+    return file;
+  }
+
+  async function restore(options: Options, ...args: readonly string[]): Promise<App> {
+    const schema = `${options.schema}_restored`;
+    await runCli(["restore", ...args, "--storage", storage, "--schema", schema]);
+    return await startApp({ ...options, schema });
+  }
+
+  /** Other tasks of the type wait in the backlog, so that the root cannot tell from its lanes that the shop has none. */
+  async function freeShare(app: App, { name }: Options): Promise<number> {
+    for (let count = 0; count < 2 * WINDOW_SIZE; count++) await app.tasks.create({ type: "sale" });
+    return (await fillQuota(await startShop(name))).length;
+  }
+
+  test.for([
+    { release: "current", namesLog: true },
+    { release: PREVIOUS, namesLog: false },
+  ])("tasks in the backlog count until they end, with a backup of $release", async ({ release, namesLog }) => {
+    const options = newApplication();
+    await fillAndStop(release, options);
+    const flags = namesLog ? ["--log", options.name] : [];
+    await using app = await restore(options, await backUp(release, options), ...flags);
+    const shop = await startShop(options.name);
+    expect(await fillQuota(shop)).toEqual([]);
+    await finishAll(app);
+    expect(await fillQuota(shop)).toHaveLength(ITEMS_MAX);
+  });
+
+  test("tasks that --partial has given up do not count", async () => {
+    const options = newApplication();
+    await fillAndStop("current", options);
+    const file = await backUp("current", options);
+    await rm(`${file}.backlog`);
+    await using app = await restore(options, file, "--partial");
+    expect(await freeShare(app, options)).toBe(ITEMS_MAX - WINDOW_SIZE);
+  });
+
+  test("tasks that 0.7.0 has ended before the backup do not count", async () => {
+    const options = newApplication();
+    await fillAndStop("current", options);
+    const parts = { backlog: options.parts.backlog, services: { tasks: { endedMax: 1 } } };
+    await using rolledBack = await (await loadRelease("e67a37e7")).startApp({ ...options, parts });
+    await finishAll(rolledBack);
+    await rolledBack.stop();
+    await using app = await restore(options, await backUp("current", options));
+    expect(await freeShare(app, options)).toBe(ITEMS_MAX);
   });
 });
 

@@ -4,7 +4,8 @@
  *
  * `confined` has a row for each such task, on a root with a backlog. Release 0.7.0 ignores the table, and so leaves the
  * rows of the tasks that it ends. They would use up their child's quota for good. So `confined term` names the last term
- * that has kept the rows up to date, and a root that does not follow that term deletes them all.
+ * that has kept the rows up to date, and a root that does not follow that term deletes them all. A restore has
+ * a term of its own, and takes the rows over only if it restores the backlog too.
  */
 import type { Succession } from "../../leases/silence-tables.js";
 import type { Change, Tables } from "../../state/log-machine.js";

@@ -1,4 +1,5 @@
 /** `backup` and `restore` with `--storage`: the logs in a PostgreSQL schema. */
+import { takeOverConfined } from "../../../machines/tasks/backlog/confined-tasks.js";
 import { backupLog } from "../../log/backup/backup.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import type { RestoreHooks } from "../../log/backup/restore.js";
@@ -69,7 +70,7 @@ export interface RestoreTarget {
  */
 export async function restoreHooksFor({ storage, log, partial }: RestoreTarget, usage: string): Promise<RestoreHooks> {
   const owner = storage === undefined || log !== undefined ? null : await recordedName(storage, QUERY_TIMEOUT_MS);
-  let found: { readonly file: string; readonly info: BackupInfo } | undefined;
+  let found: { readonly file: string; readonly info: BackupInfo; readonly hasBacklog: boolean } | undefined;
   return {
     check: async (file, { info, image }) => {
       // The schema's application would never read a log with another name.
@@ -86,11 +87,16 @@ export async function restoreHooksFor({ storage, log, partial }: RestoreTarget, 
           `${found.file} and ${file} both have a backlog; restore each into its own --schema`,
           usage,
         );
-      found = { file, info };
+      found = { file, info, hasBacklog: files.backlog !== undefined };
     },
     beforeWrite: async () => {
       if (storage !== undefined && found !== undefined)
         await restoreBacklog(storage, found.file, found.info, log ?? found.info.log);
+    },
+    amend: ({ checksum }, tables, term) => {
+      // Tasks that `--partial` gives up never end, so they would fill their quotas for good.
+      const hasBacklog = found?.info.checksum === checksum && found.hasBacklog;
+      return hasBacklog ? takeOverConfined(tables, term) : [];
     },
   };
 }

@@ -69,7 +69,7 @@ export async function restoreLogsWith(
   for (const { file, info } of pending) {
     const loaded = await loadBackup(file, operation);
     if (loaded.info.checksum !== info.checksum) throw changed(file);
-    await restoreImage(info.log, loaded, destination);
+    await restoreImage(info.log, loaded, destination, { ...hooks, beforeWrite: async () => {} });
   }
   return backups;
 }

@@ -6,6 +6,7 @@
  */
 import { claim, type Place } from "../../../machines/log/record.js";
 import { claimForRestore, disownLeases, RESTORING } from "../../../machines/log/restored-state.js";
+import type { Change } from "../../../machines/state/log-machine.js";
 import { PayloadTooLargeError } from "../../base/errors.js";
 import { delayOrNone } from "../../base/option-checks.js";
 import { encodePayload } from "../../tree/protocol/payload.js";
@@ -52,6 +53,8 @@ export function restoreRecords(
     readonly clockSkewMs: number;
     /** Begins the writer's id, so that a repeated restore recognizes its own work. Starts with `RESTORER`. */
     readonly signature?: string;
+    /** Returns further changes to the state, given the restore's term. */
+    readonly amend?: (term: number) => readonly Change[];
   },
 ): RestoreRecords {
   const { place, recordBytesMax, clockSkewMs, signature = RESTORER } = target;
@@ -59,6 +62,7 @@ export function restoreRecords(
   const by = `${signature}${randomId(Math.random, 12)}`;
   const lead = claimForRestore(place, by, { position, createdAtMs, nowMs: realClock.wallNow(), clockSkewMs });
   const { term, token, wallMs } = lead;
+  for (const change of target.amend?.(term) ?? []) tables.apply(change, 0);
   const records = [encodeRecord(lead)];
   const write = (...decisions: readonly Uint8Array[]): void => {
     const after = place.index + records.length;

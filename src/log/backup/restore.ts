@@ -1,5 +1,7 @@
 /** Loads a backup into an empty log on any engine. */
+import type { Succession } from "../../../machines/leases/silence-tables.js";
 import { RESTORING } from "../../../machines/log/restored-state.js";
+import type { Change, Tables } from "../../../machines/state/log-machine.js";
 import { RequestRefusedError } from "../../base/errors.js";
 import { withMethods } from "../../base/option-checks.js";
 import { assertPath } from "../../tree/protocol/path.js";
@@ -24,6 +26,8 @@ export interface RestoreHooks {
   check(file: string, backup: { readonly info: BackupInfo; readonly image: LogImage }): Promise<void>;
   /** Called once, when all files and logs have passed their checks. */
   beforeWrite(): Promise<void>;
+  /** Returns further changes to the state of a checked backup. The restore's term follows that of the backup. */
+  readonly amend?: (info: BackupInfo, tables: Tables, term: Succession) => readonly Change[];
 }
 
 export const NO_HOOKS: RestoreHooks = { check: async () => {}, beforeWrite: async () => {} };
@@ -83,7 +87,9 @@ export async function restoreImage(
   if (state !== "empty") throw notEmpty(name, state);
   const signature = signatureOf(info, clockSkewMs);
   const target = { place: found.place, recordBytesMax: log.recordBytesMax, clockSkewMs, signature };
-  const records = restoreRecords(image, target);
+  const amend = (term: number): readonly Change[] =>
+    hooks.amend?.(info, image.tables, { number: term, follows: image.position.term }) ?? [];
+  const records = restoreRecords(image, { ...target, amend });
   await hooks.beforeWrite();
   await new Upload(name, records, operation).run(log);
 }
