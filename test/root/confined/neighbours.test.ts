@@ -109,17 +109,12 @@ describe("a child that was trusted for a while", () => {
   });
 
   test("loses its seat at a barrier", async () => {
-    const { world, hq, leeds, confineAgain } = await trustedShop();
-    const open = (node: Node) => world.settle(barriers(node).open("opening", { participants: 2 }));
-    const [seated] = [await open(leeds), await open(hq)];
-    const arrival = seated.arrive();
-    const ended = arrival.then(
-      () => "passed",
-      () => "rejected",
-    );
+    const { world, leeds, confineAgain } = await trustedShop();
+    const barrier = await world.settle(barriers(leeds).open("opening", { participants: 2, timeoutMs: null }));
+    const arrival = barrier.arrive();
     await world.run(1_000);
     confineAgain();
-    expect(await world.settle(ended)).toBe("rejected");
+    expect(await verdictOf(world, arrival)).toBe("LEASE_LOST");
   });
 
   test("has the keys that it wrote meanwhile counted", async () => {
