@@ -4,19 +4,29 @@ import type { LockOwner, LockRequest } from "../locks/requests.js";
 import type { Refusal, Tables } from "../state/log-machine.js";
 import type { Access } from "./access.js";
 import { isPrefixGranted, notListed, refuseUnlisted, type Scope } from "./grant.js";
-import type { Items, NewItem } from "./quotas.js";
+import type { Items } from "./quotas.js";
 
 type Acquire = Extract<LockRequest, { readonly type: "lock.acquire" }>;
 
-export function refuseAcquire(access: Access, tables: Tables, { owner, locks }: Acquire): Refusal | null {
-  const wanted: NewItem[] = [];
+export function refuseAcquire(access: Access, tables: Tables, request: Acquire): Refusal | null {
+  const { owner, locks } = request;
+  const wanted = new Map<string, number>();
   for (const { name } of locks) {
     const refusal = refuseLock(access, name);
     if (refusal !== null) return refusal;
     const item = itemOf(name, { lease: access.lease, owner });
-    wanted.push([item, item.length]);
+    wanted.set(item, item.length);
   }
-  return access.admit(locksIn(tables), wanted);
+  const refusal = access.admit(locksIn(tables), wanted);
+  return refusal === null || isAnsweredBusy(tables, access.lease, request) ? null : refusal;
+}
+
+/** Whether the request neither gets its locks nor waits for them. */
+function isAnsweredBusy(tables: Tables, lease: string, { owner, locks, timeoutMs }: Acquire): boolean {
+  // The service merges the modes of a lock that is named twice.
+  const isEachOnce = new Set(locks.map(({ name }) => name)).size === locks.length;
+  if (timeoutMs !== 0 || !isEachOnce) return false;
+  return new Book(tables).firstBlocker({ lease, owner, caller: null }, locks) !== null;
 }
 
 export function refuseLock(scope: Scope, name: string): Refusal | null {

@@ -3,21 +3,25 @@ import type { Refusal, Tables } from "../state/log-machine.js";
 import { bytesOfData, bytesOfText } from "../state/plain-data.js";
 import { CHECKPOINTS_PREFIX, latestOf, placeOf, rowAt, WORKFLOWS_PREFIX } from "../store/ledger.js";
 import type { StoreOperation, StoreRequest } from "../store/requests.js";
+import { holds } from "../store/transaction.js";
 import type { Access } from "./access.js";
 import { refuseCheckpointUse } from "./checkpoint-access.js";
 import { forbidden, isGranted, isPrefixGranted, notListed, refuseUnlisted, type Scope } from "./grant.js";
-import type { Items, NewItem } from "./quotas.js";
+import type { Items } from "./quotas.js";
 
 type Transaction = Extract<StoreRequest, { readonly type: "store.transaction" }>;
 
 export function refuseRead(access: Access, tables: Tables, { key }: { readonly key: string }): Refusal | null {
-  return refuseOperations(access, tables, [{ type: "get", key }]);
+  return refuseUngranted(access, tables, [{ type: "get", key }]);
 }
 
-/** Both branches count, whichever runs. A comparison reveals its key, so it is a read. */
+/** Both branches need the grant, and the one that runs needs the quota. A comparison reveals its key, so it is a read. */
 export function refuseTransaction(access: Access, tables: Tables, request: Transaction): Refusal | null {
   const compared = request.compare.map(({ key }): StoreOperation => ({ type: "get", key }));
-  return refuseOperations(access, tables, [...compared, ...request.success, ...request.failure]);
+  const refusal = refuseUngranted(access, tables, [...compared, ...request.success, ...request.failure]);
+  if (refusal !== null) return refusal;
+  const succeeds = request.compare.every((each) => holds(tables, each));
+  return admitWrites(access, tables, succeeds ? request.success : request.failure);
 }
 
 export function refuseOperations(
@@ -25,16 +29,30 @@ export function refuseOperations(
   tables: Tables,
   operations: readonly StoreOperation[],
 ): Refusal | null {
-  const written: NewItem[] = [];
+  return refuseUngranted(access, tables, operations) ?? admitWrites(access, tables, operations);
+}
+
+function refuseUngranted(access: Access, tables: Tables, operations: readonly StoreOperation[]): Refusal | null {
   for (const operation of operations) {
     const { key } = operation;
     const refusal = key.startsWith(CHECKPOINTS_PREFIX)
       ? refuseCheckpointUse(access, tables, operation, operations)
       : refuseKey(access, operation);
     if (refusal !== null) return refusal;
-    if (operation.type === "put") written.push([key, bytesOfText(key) + bytesOfData(operation.value)]);
   }
-  return written.length === 0 ? null : access.admit(keysIn(tables), written);
+  return null;
+}
+
+/** The store itself rejects a request that writes a key twice. */
+function admitWrites(access: Access, tables: Tables, operations: readonly StoreOperation[]): Refusal | null {
+  if (!operations.some(({ type }) => type === "put")) return null;
+  const changes = new Map<string, number | null>();
+  for (const operation of operations) {
+    const { key } = operation;
+    if (operation.type === "put") changes.set(key, bytesOfText(key) + bytesOfData(operation.value));
+    else if (operation.type === "delete") changes.set(key, null);
+  }
+  return access.admit(keysIn(tables), changes);
 }
 
 export function refuseList(access: Access, tables: Tables, { prefix }: { readonly prefix: string }): Refusal | null {

@@ -17,7 +17,7 @@ export function refuseRegistration(access: Access, board: Board, spec: WorkerWis
     refuseMisshapen(access, WORKER_SHAPE, spec) ??
     refuseWorker(access, spec) ??
     refuseUndecodable(access, "metadata", spec.metadata) ??
-    access.admit(workersIn(board), [[spec.worker, bytesOf(spec)]])
+    access.admit(workersIn(board), new Map([[spec.worker, bytesOf(spec)]]))
   );
 }
 

@@ -1,12 +1,12 @@
 /** Compare, then write: all in one decision. */
-import type { Refusal } from "../state/log-machine.js";
+import type { Refusal, Tables } from "../state/log-machine.js";
 import { isSameData } from "../state/plain-data.js";
 import { type Ledger, latestOf } from "./ledger.js";
 import { refuseToken } from "./refusals.js";
 import type { StoreCompare, StoreOperation, StoreResult, StoreVersion } from "./requests.js";
 
-export function holds(ledger: Ledger, compare: StoreCompare): boolean {
-  const entry = latestOf(ledger, compare.key);
+export function holds(tables: Tables, compare: StoreCompare): boolean {
+  const entry = latestOf(tables, compare.key);
   const { exists, is = "equal", value } = compare;
   if (exists !== undefined && exists !== (entry !== null)) return false;
   if (value !== undefined && (entry === null || !relates(entry.value, is, value))) return false;

@@ -148,7 +148,7 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "machines/grants/quotas.ts",
-        find: " || exceededLimit(scope, usage, added, replaced) !== null)",
+        find: " || exceededLimit(scope, usage, growth) !== null)",
         replace: ")",
       },
     ],
