@@ -21,6 +21,7 @@ jobs:
       fail-fast: false
       matrix:
         node: [20, 22, 24]
+        part: [quick, slow 1/2, slow 2/2]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -28,7 +29,7 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nats-server postgresql tmux
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}
         env:
           SLOW_TESTS_NODE: ${{ matrix.node }}
 
