@@ -107,6 +107,7 @@ const TASKS: Rules<TaskRequest | BesideTasks, Board> = {
   "link.open": refuseOpening,
   "link.report": refuseLinkRequest,
   "link.settle": refuseSettling,
+  "link.expire": refuseLinkRequest,
   "copy.create": refuseCopy,
   "copy.release": refuseLinkRequest,
   "copy.list": refuseLinkRequest,

@@ -83,6 +83,7 @@ export const CANCEL_SHAPE: Shape = {
   by: optional(isText),
   replacedBy: optional(isText),
   failure: optional(isError),
+  awaitsHandler: optional(isFlag),
 };
 
 const isWhole: Check = (value) => value === 0 || isCount(value);
@@ -97,6 +98,7 @@ export const LINK_SHAPES: Readonly<Record<LinkRequest<never>["type"], Shape>> = 
   "link.open": { types: listOf(isText), after: optional(isText) },
   "link.report": { problem: (value) => value === null || isText(value) },
   "link.settle": { original: isOriginal, end: optional(isCopyEnd) },
+  "link.expire": { token: isWhole, linkAgeMs: isMs },
   "copy.create": { original: isOriginal, task: isMap },
   "copy.release": { copy: isText },
   "copy.list": { after: optional(isText) },

@@ -4,6 +4,7 @@ import type { Board, Worker } from "./board.js";
 import { assign, refill } from "./claims.js";
 import { closeClaim, endTask, failAttempt, releaseClaim, revoke, snoozeAttempt } from "./ends.js";
 import { resetInterruptions } from "./interruptions.js";
+import { isStoppingClaim } from "./links/stopping.js";
 import { relayProgress } from "./links/tables.js";
 import { beginWindow } from "./rate-limits.js";
 import { refuseClaimant, refuseFull, refuseValue, staleToken, unknownTask, unknownWorker } from "./refusals.js";
@@ -11,6 +12,8 @@ import type { ClaimName, RequestOf, TaskAnswer, TaskOutcome } from "./requests.j
 import { type Claim, toLoadRow } from "./rows.js";
 import { NOTED } from "./short-forms.js";
 import { takeWake } from "./wakes.js";
+
+type Settlement = RequestOf<"task.complete" | "task.fail" | "task.release">;
 
 const VOID: TaskAnswer = { type: "claim.void" };
 
@@ -66,9 +69,10 @@ function share(board: Board, claim: Claim): void {
 }
 
 /** The handler has ended. */
-export function settle(board: Board, request: RequestOf<"task.complete" | "task.fail" | "task.release">): TaskOutcome {
+export function settle(board: Board, request: Settlement): TaskOutcome {
   const claim = ownClaim(board, request);
   if (claim === undefined) return { refusal: staleToken(request.token) };
+  if (isStoppingClaim(board, claim)) return settleStopping(board, claim, request);
   if (claim.isVoid) closeClaim(board, claim, "left");
   else if (request.type === "task.complete") return complete(board, claim, request.result);
   else if (request.type === "task.release") releaseClaim(board, claim, request.isDeclined ? claim.worker : null);
@@ -78,6 +82,14 @@ export function settle(board: Board, request: RequestOf<"task.complete" | "task.
     closeClaim(board, claim, "failed");
   }
   return claim.isVoid ? VOID : NOTED;
+}
+
+/** LNK4 */
+function settleStopping(board: Board, claim: Claim, request: Settlement): TaskOutcome {
+  if (request.type === "task.complete" && request.isWhole === true) return complete(board, claim, request.result);
+  if (request.type === "task.release") board.note("task.released", claim.task, claim.worker);
+  closeClaim(board, claim, "left");
+  return VOID;
 }
 
 function snooze(board: Board, claim: Claim, delayMs: number): TaskAnswer {

@@ -264,6 +264,7 @@ function taskTable(
     "link.open": () => asLink({ types: [dice.pick(TASK_TYPES)] }),
     "link.report": () => asLink({ problem: "by mistake" }),
     "link.settle": () => asLink({ original: original(), end: { state: "completed" as const } }),
+    "link.expire": () => asLink({ token: 1, linkAgeMs: 60_000 }),
     "copy.create": () => [{ original: original(), task: { type: "payroll" } }, "forbidden"],
     "copy.release": () => asLink({ copy: anyTask() }),
     "copy.list": () => asLink({}),
