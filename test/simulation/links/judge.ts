@@ -6,6 +6,7 @@
 import type { TrailEntry } from "../../../machines/tasks/descriptions.js";
 import type { Place } from "./chain.js";
 import type { LinkRule } from "./rules.js";
+import { excuseFor } from "./unlisted-effects.js";
 import type { Job, Run } from "./workload.js";
 
 export interface Evidence {
@@ -28,6 +29,7 @@ export function* violationsIn(evidence: Evidence): Iterable<Violation> {
     yield* judgeCopies(job, original, evidence);
     yield* judgeEnds(job, original);
     yield* judgeCompletion(job, original, evidence);
+    yield* judgeEffects(job, original, evidence);
   }
   for (const site of evidence.trails.keys()) {
     for (const route of ["up", "down"] as const) {
@@ -91,14 +93,31 @@ function* judgeEnds(job: Job, original: readonly string[]): Iterable<Violation> 
 }
 
 function* judgeCompletion(job: Job, original: readonly string[], evidence: Evidence): Iterable<Violation> {
-  const { id, route, site, origin, runs } = job;
-  const isRecorded = eventsOf(evidence, origin, (each) => each.startsWith(`late/${id}@`)).length > 0;
+  const { id, route, site, runs } = job;
+  const isRecorded = isListedAsLate(job, evidence);
   if (isRecorded && !runs.some(({ outcome }) => outcome === "returned"))
     yield ["completion-shown", `${id} has an ft.completedLate, but no handler has returned`];
   if (resetsSince(job) > 0 || isRecorded || original.includes("task.completed")) return;
   const ofCopy = (each: string): boolean => each.startsWith(`${site.path}/${id}@`);
   if (eventsOf(evidence, route === "up" ? evidence.office : site, ofCopy).includes("task.completed"))
     yield ["completion-shown", `the copy of ${id} was completed, but ${id} has only ${original.join()}`];
+}
+
+function isListedAsLate({ id, origin }: Job, evidence: Evidence): boolean {
+  return eventsOf(evidence, origin, (each) => each.startsWith(`late/${id}@`)).length > 0;
+}
+
+function* judgeEffects(job: Job, original: readonly string[], evidence: Evidence): Iterable<Violation> {
+  const { id, site, runs, cancelMs = Infinity } = job;
+  const isShown = original.includes("task.completed") || isListedAsLate(job, evidence);
+  if (isShown || !original.includes("task.cancelled")) return;
+  for (const { place, outcome, startMs, endMs = startMs } of runs) {
+    if (outcome !== "returned") continue;
+    const trail = (evidence.trails.get(place) ?? []).filter(({ task }) => task?.startsWith(`${site.path}/${id}@`));
+    if (excuseFor({ startMs, endMs, cancelMs, resets: resetsSince(job), trail }) !== null) continue;
+    const history = trail.map(({ what }) => what).join();
+    yield ["effect-listed", `${id} is only cancelled, but its handler has returned; its copy has ${history}`];
+  }
 }
 
 /** Returns the jobs under one limit, oldest first. A task that is withdrawn or retried by hand leaves the line. */

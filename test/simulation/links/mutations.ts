@@ -63,6 +63,18 @@ export const LINK_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 100,
   },
   {
+    name: "handler-not-awaited",
+    bug: "a cancelled copy ends at once, so the result of its running handler is dropped",
+    edits: [
+      {
+        file: "src/tasks/links/transfer.ts",
+        find: "{ awaitsHandler: true }",
+        replace: "{}",
+      },
+    ],
+    withinSeeds: 100,
+  },
+  {
     name: "linked-task-expires",
     bug: "waitMs still counts after a link has had the task",
     edits: [

@@ -12,6 +12,8 @@ export type LinkRule =
   | "never-ran"
   /** A completed copy completes its original, or else leaves an `ft.completedLate`. Nothing else leaves one. */
   | "completion-shown"
+  /** If a cancelled task's handler returns, an `ft.completedLate` says so. `unlisted-effects.ts` has the exceptions. */
+  | "effect-listed"
   /** A handler's `site` is the site that has sent the task, and otherwise null. */
   | "true-site"
   /** A site runs only the tasks that need exactly that site. */

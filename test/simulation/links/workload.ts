@@ -12,6 +12,8 @@ export const UNGRANTED = "payroll";
 const ATTEMPTS = 2;
 /** Sites never freeze, so no attempt there takes longer. */
 const RUN_MAX_MS = 3_000;
+/** Except that some handlers of cancelled tasks end just before or after the link's wait for them. */
+const SLOW_RUNS_MS = [9_000, 15_000];
 const CANCEL_AGAIN_MS = 500;
 
 /** A `direct` task is created and run at head office. A `stray` one has the type of `down`, but needs no single site. */
@@ -39,6 +41,8 @@ export interface Job {
   readonly isRetried: boolean;
   readonly runs: Run[];
   isAccepted: boolean;
+  /** When its cancellation was asked for, by the clock of its copy's queue. */
+  cancelMs?: number;
 }
 
 /** One call of a handler. */
@@ -51,6 +55,9 @@ export interface Run {
   /** Tells one copy from another. */
   readonly copy: string;
   readonly site: string | null;
+  /** Both by the clock of its place. */
+  readonly startMs: number;
+  endMs?: number;
   outcome?: "returned" | "threw";
   /** The `number` of the latest run when this one ended. */
   endNumber?: number;
@@ -91,11 +98,13 @@ export class Workload {
       const job = this.jobs.get(String(task.input)) as Job;
       if (!host.isAlive) throw new Error("its process is dead");
       const copy = `${task.id} of ${task.createdAtMs}`;
-      const run: Run = { number: ++this.#runs, place, resets: job.site.resets, copy, site: task.site };
+      const startMs = host.clock.wallNow();
+      const run: Run = { number: ++this.#runs, place, resets: job.site.resets, copy, site: task.site, startMs };
       const isFailing = job.runs.push(run) <= job.failures;
       this.#history.note(`${place.path} runs ${copy}`);
       await new Promise<void>((resolve) => void host.clock.setTimeout(resolve, job.runMs));
       run.outcome = isFailing ? "threw" : "returned";
+      run.endMs = host.clock.wallNow();
       run.endNumber = this.#runs;
       this.#history.note(`${place.path} ${run.outcome} for ${job.id}`);
       if (isFailing) throw new Error(`${job.id} has failed`);
@@ -112,7 +121,7 @@ export class Workload {
     const { id, route, withdrawal, failures, isOrdered, isUrgent, isRetried } = job;
     const plan = { id, route, site: site.path, withdrawal, failures, isOrdered, isUrgent, isRetried };
     this.#history.note(JSON.stringify(plan));
-    void this.#play(job);
+    void this.#play(job, job.origin === site ? office : site);
     return job;
   }
 
@@ -120,6 +129,8 @@ export class Workload {
     const { dice } = this.#chain;
     const route = dice.chance(0.03) ? "ungranted" : dice.pick(ROUTES);
     const isLinked = route === "up" || route === "down";
+    const withdrawal = isLinked ? dice.pick(WITHDRAWALS) : null;
+    const isSlow = withdrawal === "cancel" && dice.chance(0.2);
     return {
       id: `t${this.jobs.size}`,
       route,
@@ -129,15 +140,15 @@ export class Workload {
       isOrdered: isLinked && (this.#hasPriorities || dice.chance(0.4)),
       isUrgent: this.#hasPriorities && dice.chance(0.3),
       failures: dice.pick([0, 0, 0, 1, ATTEMPTS, ATTEMPTS + 1]),
-      runMs: dice.durationMs(RUN_MAX_MS),
-      withdrawal: isLinked ? dice.pick(WITHDRAWALS) : null,
+      runMs: isSlow ? dice.pick(SLOW_RUNS_MS) : dice.durationMs(RUN_MAX_MS),
+      withdrawal,
       isRetried: isLinked && dice.chance(0.4),
       runs: [],
       isAccepted: false,
     };
   }
 
-  async #play(job: Job): Promise<void> {
+  async #play(job: Job, destination: Place): Promise<void> {
     const { id, origin, withdrawal } = job;
     const { host, queue } = origin.process;
     const created = await this.#call(`creating ${id}`, queue.create(this.#optionsOf(job)));
@@ -146,6 +157,7 @@ export class Workload {
     if (withdrawal === "cancel" || withdrawal === "cancelIfWaiting") {
       await this.#chain.sleep(this.#chain.dice.durationMs(10_000));
       if (this.isOver) return;
+      job.cancelMs = destination.process.host.clock.wallNow();
       if (withdrawal === "cancel") await this.#call(`cancel ${id}`, origin.queue.cancel(id));
       else await this.#cancelIfWaiting(job);
     }
@@ -166,7 +178,7 @@ export class Workload {
     }
   }
 
-  #optionsOf({ id, route, site, isOrdered, isUrgent, withdrawal }: Job): TaskOptions {
+  #optionsOf({ id, route, site, isOrdered, isUrgent, withdrawal, runMs }: Job): TaskOptions {
     const { dice } = this.#chain;
     const types = { up: UP, direct: UP, down: DOWN, stray: DOWN, ungranted: UNGRANTED };
     const limit = { key: `${route} ${site.path}`, max: 1 };
@@ -175,7 +187,7 @@ export class Workload {
       type: types[route],
       input: id,
       retry: { maxAttempts: ATTEMPTS, initialDelayMs: 500 },
-      ...(route === "down" && { needs: { site: site.path }, timeoutMs: RUN_MAX_MS + 500 }),
+      ...(route === "down" && { needs: { site: site.path }, timeoutMs: Math.max(RUN_MAX_MS, runMs) + 500 }),
       ...(route === "stray" && { needs: dice.pick([{}, { site: [site.path, "hq.other"] }]), waitMs: 3_000 }),
       ...(isOrdered && (this.#hasPriorities ? { limits: [limit] } : { limit })),
       ...(isUrgent && { priority: 1 }),
