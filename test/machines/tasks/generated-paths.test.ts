@@ -15,8 +15,8 @@ class Life {
   readonly board = new TaskBoard();
   #rival = "rival";
 
-  constructor() {
-    this.board.register("a", { isPulling: true });
+  constructor({ isLink }: { readonly isLink: boolean }) {
+    this.board.register("a", { isPulling: true, ...(isLink && { link: "a" }) });
     this.board.create("x", { delayMs: 10, waitMs: 100, limit });
   }
 
@@ -40,7 +40,7 @@ class Life {
     "task.returned": () => this.board.fail("a", this.#token),
     "task.died": () => this.board.fail("a", this.#token, true),
     "task.cancelled": () => this.#cancel("x"),
-    "task.expired": () => this.board.pass(100),
+    "task.expired": () => (this.state === "running" ? this.#expireAtLink() : this.board.pass(100)),
     "task.redriven": () => {
       this.#cancel(this.#rival);
       this.board.complete("a", this.#token);
@@ -52,6 +52,11 @@ class Life {
 
   get #token(): number {
     return this.board.claims[0]?.token ?? 0;
+  }
+
+  #expireAtLink(): unknown {
+    this.board.pass(10_000);
+    return this.board.ask("a", { type: "link.expire", token: this.#token, linkAgeMs: 60_000 });
   }
 
   #createRival(): unknown {
@@ -80,7 +85,8 @@ it("a task follows its machine along every path and every transition", () => {
 });
 
 function walk(events: readonly Event[], walked: Set<string>): void {
-  const life = new Life();
+  // Only a link lets a claimed task expire.
+  const life = new Life({ isLink: events.join().includes("task.claimed,task.expired") });
   for (const event of events) {
     const next = taskTable[life.state][event] as TaskState;
     walked.add(`${life.state} ${event} 0`);

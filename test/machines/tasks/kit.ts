@@ -32,7 +32,16 @@ export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
 
   register(worker: string, wish: Partial<WorkerWish> = {}): TaskAnswer | string {
     const { types = ["t"], capabilities = {}, slots = 1, isPulling = false } = wish;
-    return this.ask(clientOf(worker), { type: "worker.register", worker, types, capabilities, slots, isPulling });
+    const link = wish.link !== undefined && { link: wish.link };
+    return this.ask(clientOf(worker), {
+      type: "worker.register",
+      ...link,
+      worker,
+      types,
+      capabilities,
+      slots,
+      isPulling,
+    });
   }
 
   create(id: string, wish: Partial<TaskWish> = {}, lease = "boss"): TaskAnswer | string {
