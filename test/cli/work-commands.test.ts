@@ -1,4 +1,5 @@
 /** `fractal-tree task`, `run`, `schedule` and `group` against a tree on a real server. */
+import { existsSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, actors, fromTask, fromWorkflow } from "../../src/actors.js";
@@ -192,6 +193,27 @@ test("group lists a failed group, and explains where its files are", async () =>
   expect(await cli("group list --state failed")).toMatch(/^GROUP .*\nrebrand +failed .*logo\.svg was changed by .*\n$/);
   expect(await cli("group explain rebrand")).toMatch(/\nunmerged files are kept in \S+\.workstreams.*\n.*retryMerge/);
   expect(await cli("group explain none", 1)).toContain("none");
+});
+
+test("group removes a running group only after it is cancelled", async () => {
+  await workstreams(shop).open("idle", { streams: [{ id: "unserved" }] });
+  expect(await cli("group remove idle --yes", 1)).toContain("cancel it first");
+  await cli("group cancel idle");
+  const done: unknown = JSON.parse(await cli("group remove idle --json"));
+  expect(done).toMatchObject({ action: "group.remove", effect: "group idle is removed" });
+  expect(await cli("group remove idle", 1)).toContain("there is no group idle");
+});
+
+test("group deletes unmerged files only with --yes", async () => {
+  await using _ = await workstreams(shop).work({ paint: ({ id, writeFile }) => writeFile("wall.txt", id) });
+  const streams = ["ann", "bob"].map((id) => ({ id, type: "paint" }));
+  const group = await workstreams(shop).open("repaint", { target: await folderWith(), streams });
+  await failureOf(group);
+  const folder = (await group.status()).keptFiles?.folder ?? "";
+  expect(await cli("group remove repaint", 1)).toContain(`would delete its unmerged files in ${folder}`);
+  expect(existsSync(folder)).toBe(true);
+  await cli("group remove repaint --yes");
+  await expect.poll(() => existsSync(folder)).toBe(false);
 });
 
 test.each([

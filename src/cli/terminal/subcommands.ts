@@ -3,8 +3,8 @@ import type { RunExplanation } from "../../../machines/workflows/views.js";
 import type { Explanation, Kind } from "../../operations/observe/explanations.js";
 import type { Window } from "../../operations/observe/lists.js";
 import type { ActionName, ActionParams, Done } from "../../operations/observe/model.js";
-import { LIMIT_MAX } from "../../operations/observe/params.js";
-import type { Source } from "../../operations/observe/source.js";
+import { type Given, LIMIT_MAX, type Params } from "../../operations/observe/params.js";
+import type { Action, Effect, Source } from "../../operations/observe/source.js";
 import { unrevealedState } from "../../operations/observe/words.js";
 import { formatTable } from "../format.js";
 import { TEXT, UnknownArgumentError, UsageError, wholeNumber } from "../usage.js";
@@ -80,9 +80,24 @@ export async function printAction<Name extends ActionName>(
 ): Promise<Done<Name>> {
   const onProgress = progressPrinter({ json });
   const done = await observer.act(action, params, { who, onProgress });
-  const shown: { readonly effect: string } = done;
-  printLines([json === true ? toJson({ action, by: who, ...shown }) : withCommands(shown.effect)]);
+  printEffect({ json }, action, who, done);
   return done;
+}
+
+/** As `printAction`, for an action that only the command line has. */
+export async function printOwnAction<Of extends Params>(
+  { observer, who }: Visit,
+  output: Output,
+  name: string,
+  action: Action<Of>,
+  params: Given<Of>,
+): Promise<void> {
+  const done = await observer.run(name, action, params, { who, onProgress: progressPrinter(output) });
+  printEffect(output, name, who, done);
+}
+
+function printEffect({ json }: Output, action: string, by: string, done: Effect): void {
+  printLines([json === true ? toJson({ action, by, ...done }) : withCommands(done.effect)]);
 }
 
 /** Prints a line to stderr for each tenth of a bulk action, except the last. */

@@ -20,7 +20,7 @@ import {
 import { checkParams } from "./params.js";
 import { disclose, discloseForScripts, type PayloadPolicy } from "./payloads.js";
 import { runRecorded } from "./record.js";
-import type { Action, Reading, Source } from "./source.js";
+import type { Action, Effect, Reading, Source } from "./source.js";
 
 export interface ObserverOptions {
   /** The caller filters its own output for secrets, and needs exact payloads. @default false */
@@ -79,19 +79,24 @@ export class Observer {
   }
 
   /** Resolves to the effect, or rejects with the reason why there is none, or why none is known. Throws as `read` does. */
-  async act<Name extends ActionName>(
-    name: Name,
-    given: ActionParams<Name>,
+  async act<Name extends ActionName>(name: Name, given: ActionParams<Name>, options: ActOptions): Promise<Done<Name>> {
+    return (await this.run(name, entryOf("action", ACTIONS, name) as Action, given, options)) as Done<Name>;
+  }
+
+  /** As `act`, for any action. One that is not among `ACTIONS` is out of a dashboard's reach. */
+  async run(
+    name: string,
+    action: Action,
+    given: object,
     { who, payloads = false, onProgress }: ActOptions,
-  ): Promise<Done<Name>> {
-    const action = entryOf("action", ACTIONS, name) as Action;
+  ): Promise<Effect> {
     const params = checkParams(action.params, given);
     this.source.within.signal.throwIfAborted();
     // The record would refuse any other name, and only after the action.
     const by = who.slice(0, LABEL_LENGTH_MAX).toWellFormed();
     const source = onProgress === undefined ? this.source : { ...this.source, onProgress };
     try {
-      return this.#disclose(await runRecorded(source, action, { name, params, who: by }), payloads) as Done<Name>;
+      return this.#disclose(await runRecorded(source, action, { name, params, who: by }), payloads);
     } finally {
       this.#acted += 1;
       this.source.memo.clear();

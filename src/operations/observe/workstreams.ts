@@ -81,6 +81,25 @@ export const GROUP_ACTIONS = {
   }),
 };
 
+/** Only the command line has it. `yes` allows it to delete unmerged files. */
+export const GROUP_REMOVAL = serviceAction(
+  { ...TARGET, yes: param.optional(param.flag) },
+  {
+    check: ({ endpoint }, { id }) => workstreams(endpoint).get(id),
+    async run({ endpoint }, { id, yes = false }) {
+      const group = await workstreams(endpoint).get(id);
+      const { keptFiles } = await group.status();
+      if (keptFiles !== undefined && !yes) {
+        const loss = `removing group ${id} would delete its unmerged files in ${keptFiles.folder}`;
+        throw new WrongStateError(`${loss}: copy those that you need, and then add --yes`);
+      }
+      await group.remove();
+      const files = keptFiles === undefined ? "" : `; a worker of its streams will delete ${keptFiles.folder}`;
+      return { effect: `group ${id} is removed${files}` };
+    },
+  },
+);
+
 async function refuseCancelUnless(wanted: GroupSummary["state"], { endpoint }: Source, id: string): Promise<void> {
   const { state } = await (await workstreams(endpoint).get(id)).status();
   if (state !== wanted) throw new WrongStateError(`cannot cancel group ${id}: it is ${state} already`);

@@ -13,9 +13,10 @@ export async function checkGroups(source: Source): Promise<readonly Report[]> {
   const names = named(failed.map(({ name }) => name));
   const problems = ifAny(failed.length, "failed workstream group", {
     state: "failed",
-    remedy: `${names}: retry a failed merge with retryMerge(), or copy the unmerged files that you need and remove() the group`,
+    remedy: `${names}: retry a failed merge with retryMerge(), or copy the unmerged files that you need and remove the group`,
     link: ["workstreams", "", { state: "failed" }],
-    commands: 'use "fractal-tree group list --state failed" and "fractal-tree group explain NAME"',
+    commands:
+      'use "fractal-tree group list --state failed", "fractal-tree group explain NAME" and "fractal-tree group remove NAME"',
   });
   return [{ check: "groups", problems }];
 }
