@@ -35,7 +35,7 @@ const APPLICATIONS: Commands = {
     load: async () => (await import("./terminal/schedule.js")).schedule,
   },
   group: {
-    summary: "lists and explains groups of workstreams",
+    summary: "lists, explains, cancels and removes groups of workstreams",
     load: async () => (await import("./terminal/group.js")).group,
   },
   doctor: {
@@ -80,6 +80,10 @@ const TREES: Commands = {
   machine: {
     summary: "lists and explains the nodes that run your machines, and sends them events",
     load: async () => (await import("./terminal/machine.js")).machine,
+  },
+  site: {
+    summary: "closes a site for good: cancels its tasks, and releases its copies",
+    load: async () => (await import("./terminal/site.js")).site,
   },
   inspect: {
     summary: "shows a tree in Stately's inspector",
@@ -131,7 +135,7 @@ export const SECTIONS: Readonly<Record<string, Commands>> = { Applications: APPL
 
 /** The command that operates on each thing, by words that users try for it. Some of these words name demos. */
 const OPERATED_BY: ReadonlyMap<string, string> = new Map([
-  ...["actor", "task", "run", "schedule", "group", "machine"].map((name) => [`${name}s`, name] as const),
+  ...["actor", "task", "run", "schedule", "group", "machine", "site"].map((name) => [`${name}s`, name] as const),
   ["workflow", "run"],
   ["workflows", "run"],
   ["workstream", "group"],

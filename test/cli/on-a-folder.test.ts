@@ -11,6 +11,7 @@ const LINES = [
   "run list",
   "schedule list",
   "group list",
+  "site close hq.s1",
   "doctor",
   "top",
   "tree",

@@ -35,7 +35,7 @@ function siteProblems(links: readonly LinkHealth[]): readonly Problem[] {
   if (links.length === 0) return [];
   const remedy =
     "tasks cross when a site is back: check its power and connection, and that it calls linkTasks. " +
-    "If it is gone for good, cancel its tasks and no longer declare it";
+    'If it is gone for good, no longer declare it, and use "fractal-tree site close PATH"';
   return [{ ...problemOf(links, "down"), remedy, sites: links.map(({ site }) => site) }];
 }
 
