@@ -10,6 +10,7 @@ import { SETTINGS } from "../settings/requests.js";
 import type { Refusal, Tables } from "../state/log-machine.js";
 import type { StoreRequest } from "../store/requests.js";
 import type { Board } from "../tasks/board.js";
+import type { SiteRequest } from "../tasks/links/site-closing.js";
 import type { TaskRequest } from "../tasks/requests.js";
 import { type Access, refuseUndecodable } from "./access.js";
 import { forbidden, quoted, refuseUnlisted, type Scope } from "./grant.js";
@@ -70,7 +71,7 @@ const LOCKS: Rules<LockRequest, Tables> = {
   "lock.list": (access, _, { prefix }) => refuseLockList(access, prefix),
 };
 
-const TASKS: Rules<TaskRequest | BesideTasks, Board> = {
+const TASKS: Rules<TaskRequest | SiteRequest | BesideTasks, Board> = {
   batch: harmless, // GR2
   "task.limits": harmless,
   "checkpoints.locate": harmless,
@@ -121,6 +122,8 @@ const TASKS: Rules<TaskRequest | BesideTasks, Board> = {
   "task.sweep": BULK,
   "bulk.select": BULK,
   "bulk.apply": BULK,
+  "site.describe": LISTS,
+  "site.forget": "close a site",
   "type.pause": PAUSE,
   "type.resume": PAUSE,
   "type.list": LISTS,

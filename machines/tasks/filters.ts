@@ -1,14 +1,16 @@
 /** Finds the tasks that match a filter, for lists and bulk operations. */
 import type { Board } from "./board.js";
+import { matchesNeeds } from "./links/site-filter.js";
 import { isGivenUp } from "./owners.js";
 import type { TaskFilter } from "./requests.js";
 import type { TaskState } from "./task.js";
 
-export function matches(board: Board, id: string, { state, taskType, capability, omitsGivenUp }: TaskFilter): boolean {
+export function matches(board: Board, id: string, filter: TaskFilter): boolean {
+  const { state, taskType, capability, omitsGivenUp } = filter;
   return (
     (taskType === undefined || board.row(id)[0] === taskType) &&
     (state === null || board.stand(id).state === state) &&
-    (capability === undefined || Object.hasOwn(board.task(id).needs, capability)) &&
+    (capability === undefined || matchesNeeds(board.task(id).needs, filter)) &&
     (omitsGivenUp !== true || !isGivenUp(board, id))
   );
 }

@@ -7,6 +7,7 @@
 import { isKeyed } from "../admission.js";
 import type { Board } from "../board.js";
 import { contendedLimitOf } from "../limit-lines.js";
+import { matchesNeeds } from "../links/site-filter.js";
 import type { RateLimit, TaskFilter } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { TaskState } from "../task.js";
@@ -115,12 +116,13 @@ export function stateOf(board: Board, lane: Lane): Extract<TaskState, "delayed" 
   return isLimited ? "limited" : "waiting";
 }
 
-export function matchingLanes(board: Board, { state, taskType, capability }: TaskFilter): readonly Lane[] {
+export function matchingLanes(board: Board, filter: TaskFilter): readonly Lane[] {
+  const { state, taskType } = filter;
   return allLanes(board).filter(
     (lane) =>
       (taskType === undefined || lane.type === taskType) &&
       (state === null || stateOf(board, lane) === state) &&
-      (capability === undefined || Object.hasOwn(lane.terms?.needs ?? {}, capability)),
+      matchesNeeds(lane.terms?.needs ?? {}, filter),
   );
 }
 

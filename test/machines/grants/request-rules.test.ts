@@ -19,7 +19,11 @@ function requestTypesIn(file: string): string[] {
   return Array.from(union.matchAll(/readonly type: "([^"]+)"/g), ([, type]) => type ?? "");
 }
 
-const MORE_OF_TASKS = ["src/tasks/checkpoints/requests.ts", "machines/tasks/links/requests.ts"];
+const MORE_OF_TASKS = [
+  "src/tasks/checkpoints/requests.ts",
+  "machines/tasks/links/requests.ts",
+  "machines/tasks/links/site-closing.ts",
+];
 const FILES = globSync("machines/*/requests.ts", { cwd: ROOT });
 
 test.for(FILES)("has a rule for each request of %s", (file) => {
