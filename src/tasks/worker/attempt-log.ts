@@ -33,3 +33,11 @@ export function logLateResult(node: Endpoint, { id, type, attempt, worker, actor
     `task ${id} (${type}) returned after a lost lease had aborted its signal, so its result may be partial: call signal.throwIfAborted() before returning to repeat it instead`,
   );
 }
+
+/** The worker cannot tell a handler that has given up from one that has paid anyway. */
+export function logDroppedResult(node: Endpoint, { id, type, attempt, worker }: Assignment): void {
+  coreOf(node)?.log.warn(
+    { event: "tasks.linkResultDropped", path: node.path, task: id, type, attempt, worker },
+    `linked task ${id} (${type}) returned after its signal had aborted, so its result is dropped: check whether it took effect, and let a handler that gives up throw`,
+  );
+}

@@ -114,3 +114,20 @@ it("rejects the completion of a cancelled copy that was claimed by hand", async 
   await expect(run(copy.complete("half"))).rejects.toMatchObject({ code: "TASK_REVOKED" });
   expect((await run(site.queue.explain(copy.id))).state).toBe("cancelled");
 });
+
+it.for([
+  ["returns", [expect.stringContaining("check whether it took effect")]],
+  ["throws", []],
+] as const)("warns only of a dropped result when an aborted handler %s", async ([end, expected]) => {
+  const { office, site, run, pass, sleep, warnings } = await startShop();
+  const refund = async ({ signal }: { readonly signal: AbortSignal }) => {
+    await sleep(2_000);
+    if (end === "throws") signal.throwIfAborted();
+  };
+  await run(site.queue.work({ refund }));
+  const { id } = await run(office.queue.create({ type: "refund", ...AT_SITE }));
+  await pass(1_000);
+  await run(office.queue.cancel(id));
+  await pass(5_000);
+  expect(warnings).toEqual(expected);
+});
