@@ -3,9 +3,11 @@ import { type ChildProcess, execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Node } from "fractal-tree";
+import { createNode, type Node } from "fractal-tree";
+import { actorKind, type App, linkTasks, startApp } from "fractal-tree/app";
 import { connectNats } from "fractal-tree/nats";
 import { beforeEach, expect, inject, onTestFinished, test } from "vitest";
+import { createMachine } from "xstate";
 import { TREE } from "../../examples/fleet/contract.js";
 import { loadRequired, save } from "../../examples/fleet/files.js";
 import { HeadOffice } from "../../examples/fleet/head-office.js";
@@ -16,6 +18,7 @@ import { findNatsServer } from "../support/find-nats-server.js";
 import { signalChild, spawnServer, untilLogged } from "../support/nats-server.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { freePort } from "../support/ports.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
 import { requiredProgram } from "../support/required-programs.js";
 
 const HUBS = ["hub1", "hub2", "hub3"];
@@ -143,6 +146,49 @@ test("restarting the hub servers cuts off a connected site that was revoked, and
   await eventually(() => expect(office.node.child("harbour")?.link).not.toBe("alive"));
   expect(await harbour.node.command("left", "price")).toBeLessThan(60);
   expect(await office.node.command("airport.left", "price")).toBe(60);
+});
+
+test("an application as head office exchanges tasks with a site, also after its root has moved", async () => {
+  await createCertificates();
+  save(join(folder, "network.json"), { ...network, headOffice: "application" });
+  const { hq: pass } = configure("airport");
+  const violations: string[] = [];
+  for (const hub of await Promise.all(HUBS.map((name) => startServer(`hubs/${name}.conf`))))
+    hub.stderr?.on("data", (text) => violations.push(...(String(text).match(/.*Violation.*/g) ?? [])));
+  await using postgres = await startPostgres(await findPostgres());
+  const servers = network.hubs.map(({ client }) => `tls://${client}`);
+  const order = actorKind("order", createMachine({}));
+  const startReplica = (): Promise<App> =>
+    startApp({
+      name: "hq",
+      storage: postgres.connectionString,
+      nats: { servers, user: "hq", pass, tls: { caFile: network.caFile } },
+      actors: [order],
+      tasks: { sale: ({ site }) => site },
+      parts: { root: { confine: () => ({ creates: ["sale"], works: ["refund"] }) } },
+    });
+  await using first = await startReplica();
+  await using second = await startReplica();
+
+  const port = await freePort();
+  await startServer("sites/airport.conf", `--port=${port}`);
+  const transport = await connectNats({ servers: `127.0.0.1:${port}`, tree: "hq" });
+  onTestFinished(() => transport.close());
+  await using node = createNode({ path: "hq.airport", transport, autonomous: true });
+  await using shop = await startApp({ name: "shop", storage: "memory", tasks: { refund: () => "paid" } });
+  await node.start();
+  linkTasks(shop, node, { up: ["sale"], down: ["refund"] });
+
+  const exchangeTasks = async (): Promise<unknown[]> => {
+    const sale = await shop.tasks.create({ type: "sale" });
+    const refund = await second.tasks.create({ type: "refund", needs: { site: "hq.airport" } });
+    return Promise.all([sale.result, refund.result]);
+  };
+  expect(await exchangeTasks()).toEqual(["hq.airport", "paid"]);
+  for (let id = 0; id < 20; id += 1) await second.actors.of(order).create(`o${id}`);
+  await first.stop();
+  expect(await exchangeTasks()).toEqual(["hq.airport", "paid"]);
+  expect(violations).toEqual([]);
 });
 
 test("a site keeps its password until it leaves the registry, and gets a new one if it returns", () => {

@@ -1,5 +1,5 @@
 /** The configuration of the NATS servers in production: a cluster of hub servers, and a leaf server at each site. */
-import { clientPermissions, natsPermissions } from "fractal-tree/nats";
+import { clientPermissions, type NatsPermissions, natsPermissions } from "fractal-tree/nats";
 import { z } from "zod";
 import { TREE } from "../contract.js";
 
@@ -19,6 +19,8 @@ export const Network = z.strictObject({
   caFile: z.string(),
   certFile: z.string(),
   keyFile: z.string(),
+  /** Whether head office runs `createNode` or `startApp`. @default "node" */
+  headOffice: z.enum(["node", "application"]).optional(),
 });
 export type Network = z.infer<typeof Network>;
 
@@ -44,7 +46,7 @@ export function hubConfig(hub: Hub, network: Network, passwords: Passwords): obj
     listen: hub.client,
     ...PINGS,
     tls,
-    authorization: { users: usersOf(passwords), timeout: TIMEOUT },
+    authorization: { users: usersOf(network, passwords), timeout: TIMEOUT },
     cluster: {
       name: "hub",
       listen: hub.route,
@@ -68,16 +70,35 @@ export function siteConfig(id: string, password: string, network: Network): obje
   };
 }
 
-function usersOf({ hq, cli, sites }: Passwords): object[] {
+/** Each replica holds nodes below the root, and calls the other replicas directly. */
+function applicationPermissions(tree: string): NatsPermissions {
+  const direct = ["hq.replicas", "hq.replicas.*"];
+  const nodes = natsPermissions("hq", { tree, subtree: true, direct, directTo: direct });
+  // As this client, a starting replica checks that no root of another database runs.
+  const check = clientPermissions({ tree, root: "hq", name: "replica" });
+  return {
+    publish: { allow: [...nodes.publish.allow, ...check.publish.allow] },
+    subscribe: { allow: [...nodes.subscribe.allow, ...check.subscribe.allow] },
+  };
+}
+
+function usersOf({ headOffice }: Network, { hq, cli, sites }: Passwords): object[] {
+  const isApplication = headOffice === "application";
+  // An application's tree has the name of its root.
+  const tree = isApplication ? "hq" : TREE;
   const siteUsers = Object.entries(sites).map(([id, password]) => ({
     user: `hq.${id}`,
     password,
     allowed_connection_types: ["LEAFNODE"],
-    permissions: natsPermissions(`hq.${id}`, { tree: TREE, subtree: true, confined: true }),
+    permissions: natsPermissions(`hq.${id}`, { tree, subtree: true, confined: true }),
   }));
   return [
-    { user: "hq", password: hq, permissions: natsPermissions("hq", { tree: TREE }) },
-    { user: "cli", password: cli, permissions: clientPermissions({ tree: TREE, root: "hq", name: "cli" }) },
+    {
+      user: "hq",
+      password: hq,
+      permissions: isApplication ? applicationPermissions(tree) : natsPermissions("hq", { tree }),
+    },
+    { user: "cli", password: cli, permissions: clientPermissions({ tree, root: "hq", name: "cli" }) },
     ...siteUsers,
   ];
 }
