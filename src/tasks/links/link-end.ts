@@ -1,4 +1,5 @@
 /** One of the two queues that a link joins, as the link's node there reaches it. */
+import { weigh } from "../../../machines/tasks/board.js";
 import type { LinkNotice, Original } from "../../../machines/tasks/links/requests.js";
 import { keyOf } from "../../../machines/tasks/links/tables.js";
 import type { Assignment, OfLink, RequestOf, TaskAnswer } from "../../../machines/tasks/requests.js";
@@ -6,6 +7,7 @@ import type { AnswerTo, BoardLine } from "../client/board-line.js";
 import type { RemoteBoard } from "../client/task-board.js";
 import type { FollowedTasks } from "../creator/followed-tasks.js";
 import type { Crew } from "../worker/task-crew.js";
+import type { LinePace } from "./line-pace.js";
 
 /** The parts of a node's task client that a link uses. */
 export interface QueueClient {
@@ -25,9 +27,12 @@ export class LinkEnd {
   readonly client: QueueClient;
   /** Given only in the site's own queue. */
   readonly #name: { readonly link?: string };
+  /** Given only in head office's queue. */
+  readonly #pace: LinePace | undefined;
 
-  constructor(client: QueueClient, ownLink: string | null) {
+  constructor(client: QueueClient, ownLink: string | null, pace?: LinePace) {
     this.client = client;
+    this.#pace = pace;
     this.#name = ownLink === null ? {} : { link: ownLink };
   }
 
@@ -37,7 +42,13 @@ export class LinkEnd {
 
   /** Repeats the request under each new lease until it is answered. @throws RequestRefusedError, NodeEndedError */
   send<Type extends TaskAnswer["type"]>(request: OfLink, signal: AbortSignal): Promise<AnswerTo<Type>> {
-    return this.client.board.insist<Type>({ ...request, ...this.#name }, signal);
+    const named = { ...request, ...this.#name };
+    const hasValue = request.type === "copy.create" || request.type === "link.settle";
+    const pace = this.#pace;
+    if (!hasValue || pace === undefined) return this.client.board.insist<Type>(named, signal);
+    const proposeInTurn = (line: BoardLine): Promise<AnswerTo<Type>> =>
+      pace.windowOf(line.lease).run(weigh(named), () => line.propose<Type>(named, signal), signal);
+    return this.client.board.withLine(proposeInTurn, signal);
   }
 
   /** Reads all pages, under one lease. */

@@ -3,13 +3,12 @@ import { copiedTerms } from "../../../machines/tasks/rows.js";
 import type { TaskWish } from "../../../machines/tasks/requests.js";
 import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
 import { knownOptions, list, positiveInteger } from "../../base/option-checks.js";
-import { clientOf } from "../../coordination/client/client.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Node } from "../../tree/node/node.js";
-import { NODE_DEFAULTS } from "../../tree/node/options/defaults.js";
 import { type DeclaredTask, specOf, typeOf } from "../task-definition.js";
 import { queueClientOf } from "../tasks.js";
+import { LinePace } from "./line-pace.js";
 import { LinkDirection } from "./link-direction.js";
 import { LinkEnd } from "./link-end.js";
 import { warnOfLocalHandlers } from "./local-handlers.js";
@@ -31,9 +30,6 @@ export interface TaskLink extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** A lease is renewed after a third of its length, so this renews it as often as the node sends a heartbeat. */
-const HEARTBEATS_IN_LEASE = 3;
-
 const linkedNodes = new WeakSet<Node>();
 
 /** `local` belongs to the site's own tree, and `node` to head office's. @throws InvalidOptionError, WrongStateError */
@@ -42,11 +38,10 @@ export function linkQueues(local: Node, node: Node, options: LinkTasksOptions): 
   if (linkedNodes.has(node))
     throw new WrongStateError(`${node.path} has a link already: give all types to one call of linkTasks`);
   linkedNodes.add(node);
-  const { maxMs } = (coreOf(node) as NodeCore).options.heartbeat;
-  if (maxMs > NODE_DEFAULTS.heartbeat.maxMs) clientOf(node).askForLease(HEARTBEATS_IN_LEASE * maxMs);
   const closed = new AbortController();
   const own = new LinkEnd(queueClientOf(local), node.path);
-  const tree = new LinkEnd(queueClientOf(node), null);
+  const remote = queueClientOf(node);
+  const tree = new LinkEnd(remote, null, new LinePace(node, remote.board));
   const common = { core: coreOf(local) as NodeCore, link: node.path, slots, signal: closed.signal };
   warnOfLocalHandlers(common, own.client.crew, up.keys());
   const directions = [
