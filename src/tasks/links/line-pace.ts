@@ -7,6 +7,8 @@
 import { onAbort } from "../../base/shared-listeners.js";
 import { clientOf } from "../../coordination/client/client.js";
 import type { UsedLease } from "../../coordination/client/used-lease.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Node } from "../../tree/node/node.js";
 import { NODE_DEFAULTS } from "../../tree/node/options/defaults.js";
 import { runtimeOf } from "../../tree/node/runtime-of.js";
@@ -30,7 +32,7 @@ export class LinePace {
 
   /** `node` is the site's node in head office's tree. */
   constructor(node: Node, board: RemoteBoard) {
-    const { maxMs } = runtimeOf(node).core.options.heartbeat;
+    const { maxMs } = (coreOf(node) as NodeCore).options.heartbeat;
     this.#node = node;
     this.#board = board;
     this.#usualLeaseMs = maxMs > NODE_DEFAULTS.heartbeat.maxMs ? HEARTBEATS_IN_LEASE * maxMs : 0;
@@ -47,6 +49,8 @@ export class LinePace {
   }
 
   get #bytesPerSecond(): number {
+    // A node whose transport was closed has no runtime.
+    if (!coreOf(this.#node)?.owner) return Infinity;
     return runtimeOf(this.#node).uplink?.channel?.bytesPerSecond ?? Infinity;
   }
 

@@ -70,13 +70,13 @@ it("sends a backlog up a line that was fast before", async () => {
   const { cross, slowDown } = await startShip();
   await cross("inputs", 50, 8_000);
   slowDown();
-  await cross("inputs", 12, 8_000);
+  expect(await cross("inputs", 12, 8_000)).toBeLessThan(300_000);
 });
 
 it("brings a backlog down a slow line with few slots", async () => {
   const { cross, slowDown } = await startShip({ slots: 2 });
   slowDown();
-  await cross("orders", 12, 8_000);
+  expect(await cross("orders", 12, 8_000)).toBeLessThan(120_000);
 });
 
 it("returns to the usual lease after a longer one", async () => {
