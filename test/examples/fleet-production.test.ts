@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode, type Node } from "fractal-tree";
-import { actorKind, type App, linkTasks, startApp } from "fractal-tree/app";
+import { actorKind, type App, linkTasks, operation, startApp, task } from "fractal-tree/app";
 import { connectNats } from "fractal-tree/nats";
 import { beforeEach, expect, inject, onTestFinished, test } from "vitest";
 import { createMachine } from "xstate";
@@ -164,7 +164,7 @@ test("an application as head office exchanges tasks with a site, also after its 
       storage: postgres.connectionString,
       nats: { servers, user: "hq", pass, tls: { caFile: network.caFile } },
       actors: [order],
-      tasks: { sale: ({ site }) => site },
+      tasks: task("sale", operation<void, string | null>()).handler(({ site }) => site),
       parts: { root: { confine: () => ({ creates: ["sale"], works: ["refund"] }) } },
     });
   await using first = await startReplica();
