@@ -10,7 +10,7 @@
  *       two groups, whose batches wait for each other, and each task would take three round trips instead of two.
  */
 import { onAbort } from "../../base/shared-listeners.js";
-import { LIMIT_MIN_BYTES } from "../../tree/session/link-backlog.js";
+import { LIMIT_MIN_BYTES } from "../../tree/session/link-limit.js";
 
 /** Four seconds at 16 kbit/s. */
 const INITIAL_BYTES = 8_192;
