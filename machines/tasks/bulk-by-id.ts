@@ -8,11 +8,12 @@ import { pageNameOf } from "./backlog/client-requests.js";
 import type { EndedPage, StoredRow } from "./backlog/contract.js";
 import { pullToEnd } from "./backlog/intake.js";
 import { countIn, matchingLanes } from "./backlog/lanes.js";
-import { outboxRows, rowById, untaken } from "./backlog/outbox.js";
+import { outboxRows, untaken } from "./backlog/outbox.js";
 import type { Board } from "./board.js";
 import { countSkipped, countTargets, redriveIds, sweep, targets } from "./bulk.js";
 import { cancelTask } from "./creation.js";
 import { matches } from "./filters.js";
+import { findTask } from "./find-task.js";
 import type { RequestOf, TaskAnswer, TaskFilter, TaskOutcome } from "./requests.js";
 
 type Select = RequestOf<"bulk.select">;
@@ -92,11 +93,11 @@ function cancelIds(board: Board, request: Apply, untilMs: number): TaskOutcome {
   for (const id of request.ids) {
     if (count > 0 && board.isFull) break; // TK7
     handled += 1;
-    const row = board.has(id) ? undefined : rowById(board, id);
-    if (row !== undefined) {
+    const found = findTask(board, id);
+    if (found.place === "backlog") {
       isRowMatch ??= rowMatcher(board, request.filter, untilMs);
-      if (!isRowMatch(row)) continue;
-      pullToEnd(board, row);
+      if (!isRowMatch(found.stored)) continue;
+      pullToEnd(board, found.stored);
     } else if (!isUnfinishedMatch(board, id, request.filter, untilMs)) continue;
     cancelTask(board, id, request);
     count += 1;

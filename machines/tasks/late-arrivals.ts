@@ -1,10 +1,11 @@
 /** Creates the tasks that reach the root some time after their creator's call. Their `waitMs` has been running since. */
 import { spokenDuration } from "../state/spoken-duration.js";
 import { isKeyed } from "./admission.js";
-import { rowById, rowByKey } from "./backlog/outbox.js";
+import { rowByKey } from "./backlog/outbox.js";
 import type { Board } from "./board.js";
 import { addTask, createTask, idOfKey, type Origin } from "./creation.js";
 import { endEarly } from "./ends.js";
+import { findTask } from "./find-task.js";
 import type { TaskOutcome, TaskWish } from "./requests.js";
 import { termsOf, toTask } from "./rows.js";
 import { CREATED } from "./short-forms.js";
@@ -30,7 +31,7 @@ function expireAt(board: Board, id: string, expiresMs: number): void {
 }
 
 export function isKnown(board: Board, { id, idempotencyKey: key }: TaskWish): boolean {
-  if (board.has(id) || rowById(board, id) !== undefined) return true;
+  if (findTask(board, id).place !== "absent") return true;
   return typeof key === "string" && (idOfKey(board, key) ?? rowByKey(board, key)) !== undefined;
 }
 

@@ -3,6 +3,7 @@ import { isBefore } from "../../state/sorted-set.js";
 import { type Board, weigh } from "../board.js";
 import { addTask, startTask } from "../creation.js";
 import { endTask } from "../ends.js";
+import { findTask } from "../find-task.js";
 import { createLate } from "../late-arrivals.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { Position } from "../sequences.js";
@@ -11,7 +12,7 @@ import { notAdmittedMessage, UNREADABLE } from "./dead-letters.js";
 import { placeNoneBefore } from "./inbox-order.js";
 import { laneAt, setLane } from "./lanes.js";
 import { declaredSpecOf, rowWithSpec } from "./late-declarations.js";
-import { dueLaneFor, dueMsOf, laneFor, outboxRows, rowById, spill, take, untaken, wokenLaneFor } from "./outbox.js";
+import { dueLaneFor, dueMsOf, laneFor, outboxRows, spill, take, untaken, wokenLaneFor } from "./outbox.js";
 import { windowOf } from "./room.js";
 import { advanceDelayed, positionOfRow } from "./stored-order.js";
 import { laneOf, sharedTerms } from "./window.js";
@@ -162,10 +163,9 @@ function restore(board: Board, task: Task, row: TaskRow): void {
   if (!board.has(task.id)) startTask(board, task, row[1]);
 }
 
-/** Brings a task to the root out of turn. Does nothing if the backlog does not have it. */
-export function pullToStart(board: Board, id: string): void {
-  const stored = rowById(board, id);
-  if (stored === undefined) return;
+/** Brings a task to the root out of turn. */
+export function pullToStart(board: Board, stored: StoredRow): void {
+  const { id } = stored;
   if (stored.task === null) return buryUnreadable(board, stored);
   take(board, stored);
   const spec = declaredSpecOf(board, id, stored.task);
@@ -190,7 +190,7 @@ function buryUnreadable(board: Board, stored: StoredRow): void {
 
 /** Keeps a task that was not admitted as a dead one, unless its id is taken. */
 export function bury(board: Board, id: string, row: TaskRow, reason: string): void {
-  if (board.has(id) || rowById(board, id) !== undefined) return;
+  if (findTask(board, id).place !== "absent") return;
   addTask(board, toTask(id, row), row[1], null);
   // Only a running task can die.
   board.move(id, "task.claimed");
