@@ -4,6 +4,7 @@
  */
 import type { Refusal } from "../state/log-machine.js";
 import type { LinkRequest } from "../tasks/links/requests.js";
+import type { TaskWish } from "../tasks/requests.js";
 import { forbidden, type Scope } from "./grant.js";
 
 type Check = (value: unknown) => boolean;
@@ -31,9 +32,11 @@ const isRetry = fields({
   nonRetryable: optional(listOf(isText)),
 });
 
+/** Has every term that a creator may give, so a new one does not compile without a check. */
 export const TASK_SHAPE: Shape = {
   id: isText,
   type: isText,
+  input: () => true, // `refuseUndecodable` checks it
   meta: nullable(mapOf(isText)),
   needs: optional(isNeeds),
   prefers: optional(isNeeds),
@@ -56,7 +59,7 @@ export const TASK_SHAPE: Shape = {
   retry: nullable(isRetry),
   debounce: nullable(fields({ key: isText, delayMs: isMs, maxDelayMs: optional(isMs) })),
   replace: nullable(fields({ key: isText, cancelsRunning: optional(isFlag) })),
-};
+} satisfies Record<keyof TaskWish, Check>;
 
 export const WORKER_SHAPE: Shape = {
   worker: isText,
