@@ -10,7 +10,8 @@
  * BA7. No barrier is above itself.
  * BA8. A crash breaks a generation also for the known participants that have not arrived: their next arrival fails, once.
  */
-import type { Decision, Facts, LogMachine, Proposal } from "../state/log-machine.js";
+import type { Decision, Facts, LogMachine, Proposal, Refusal } from "../state/log-machine.js";
+import { unknownRequest } from "../state/unknown-request.js";
 import { arriveAt, breakUp, settle } from "./gates.js";
 import { type Barrier, type Counts, type Crash, Hall, type Plan, publicCounts, type Seat, settledAt } from "./hall.js";
 import { endLease, join, leave, type Of, type Outcome, remove } from "./membership.js";
@@ -68,10 +69,35 @@ export function createBarriers(
   };
 }
 
-function answer(hall: Hall, { request, lease }: Proposal<BarrierRequest>, facts: Facts, limits: Limits): Outcome {
-  if (request.type === "barrier.create") return create(hall, request, facts, limits);
-  if (request.type === "barrier.list")
-    return { type: "barrier.listed", names: Array.from(hall.entries("barriers"), ([name]) => name) };
+function answer(
+  hall: Hall,
+  { request, lease }: Proposal<BarrierRequest>,
+  facts: Facts,
+  limits: Limits,
+): BarrierAnswer | { readonly refusal: Refusal } {
+  switch (request.type) {
+    case "barrier.create":
+      return create(hall, request, facts, limits);
+    case "barrier.list":
+      return { type: "barrier.listed", names: Array.from(hall.entries("barriers"), ([name]) => name) };
+    case "barrier.arrive":
+    case "barrier.join":
+    case "barrier.leave":
+    case "barrier.remove":
+    case "barrier.describe":
+      return answerIfExists(hall, request, lease, facts, limits);
+    default:
+      return unknownRequest(request, "barriers");
+  }
+}
+
+function answerIfExists(
+  hall: Hall,
+  request: Exclude<BarrierRequest, Of<"barrier.create" | "barrier.list">>,
+  lease: string,
+  facts: Facts,
+  limits: Limits,
+): Outcome {
   const { name } = request;
   const plan = hall.plan(name);
   const counts = hall.counts(name);
@@ -86,8 +112,10 @@ function answer(hall: Hall, { request, lease }: Proposal<BarrierRequest>, facts:
     case "barrier.remove":
       remove(hall, name, "it was removed", facts);
       return { type: "barrier.removed" };
-    default:
+    case "barrier.describe":
       return { type: "barrier.described", barrier: describe(hall, name, plan, counts) };
+    default:
+      return request satisfies never;
   }
 }
 

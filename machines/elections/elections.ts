@@ -6,7 +6,8 @@
  * EL3. A leader leads until it withdraws or its lease ends: a greater priority counts at the next turn.
  */
 import { Draft } from "../state/draft.js";
-import type { Facts, LogMachine, Proposal } from "../state/log-machine.js";
+import type { Facts, LogMachine, Proposal, Refusal } from "../state/log-machine.js";
+import { unknownRequest } from "../state/unknown-request.js";
 import type {
   ElectionAnswer,
   ElectionCandidate,
@@ -19,7 +20,7 @@ import type {
 
 type Limits = Required<ElectionsOptions>;
 type Of<Type extends ElectionRequest["type"]> = Extract<ElectionRequest, { readonly type: Type }>;
-type Outcome = ElectionAnswer | { readonly refusal: ElectionRefusal };
+type Outcome = ElectionAnswer | { readonly refusal: Refusal };
 
 const DEFAULTS: Limits = { electionsMax: 256, candidatesMax: 1_000 };
 const ELECTION_LENGTH_MAX = 512;
@@ -97,10 +98,12 @@ function answer(
     case "election.unwatch":
       roll.watch(name, lease, false);
       return { type: "election.unwatched" };
-    default: {
+    case "election.describe": {
       const candidates = Array.from(roll.candidates(name)).slice(0, SHOWN_MAX);
       return { type: "election.described", leader: roll.leader(name), candidates };
     }
+    default:
+      return unknownRequest(request, "elections");
   }
 }
 

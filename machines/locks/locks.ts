@@ -12,6 +12,7 @@
  * LK9. What a client held and waited for ends with its lease.
  */
 import type { Facts, LogMachine, Proposal, Refusal } from "../state/log-machine.js";
+import { unknownRequest } from "../state/unknown-request.js";
 import { Book, type Waiter } from "./book.js";
 import { describeLock, listLocks } from "./describing.js";
 import { endDeadlocks, grant, namesOf, promote, stopWaiting, waitAlarm, withdraw } from "./granting.js";
@@ -71,8 +72,10 @@ function answer(book: Book, { request, lease, caller }: Proposal<LockRequest>, f
       return downgrade(book, { lease, caller, owner: request.owner }, request, facts);
     case "lock.describe":
       return { type: "lock.described", lock: describeLock(book, request.name, facts) };
-    default:
+    case "lock.list":
       return listLocks(book, request);
+    default:
+      return unknownRequest(request, "locks");
   }
 }
 

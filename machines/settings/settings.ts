@@ -11,6 +11,7 @@
 import type { LinkedFacts, LinkedMachine } from "../state/linked-machine.js";
 import type { Facts, Proposal, Refusal } from "../state/log-machine.js";
 import { isSameData } from "../state/plain-data.js";
+import { unknownRequest } from "../state/unknown-request.js";
 import { STORE_HOST } from "../store/requests.js";
 import { healthOf } from "./health.js";
 import {
@@ -76,13 +77,27 @@ function answer(
   facts: LinkedFacts,
   pool: string,
 ): Outcome {
-  if (request.type === "settings.health") return { type: request.type, health: healthOf(tables, facts) };
-  if (request.type === "settings.begin" && lease === "") return begin(tables, request, facts);
-  if (caller === null || !caller.startsWith(`${pool}.`))
-    return { refusal: { code: "FORBIDDEN", message: `only the replicas below ${pool} give settings` } };
-  if (request.type === "settings.join") return join(tables, caller, lease, request.claim, facts);
-  if (request.type === "settings.list") return list(tables, caller, request, facts);
-  return { refusal: { code: "ROOT_TOO_OLD", message: "the root does not know this request: upgrade the root" } };
+  const isReplica = caller !== null && caller.startsWith(`${pool}.`);
+  switch (request.type) {
+    case "settings.health":
+      return { type: request.type, health: healthOf(tables, facts) };
+    case "settings.begin":
+      return lease === "" ? begin(tables, request, facts) : forbidden("only the root begins the record of settings");
+    case "settings.join":
+      return isReplica ? join(tables, caller, lease, request.claim, facts) : notReplica(pool);
+    case "settings.list":
+      return isReplica ? list(tables, caller, request, facts) : notReplica(pool);
+    default:
+      return unknownRequest(request, "settings");
+  }
+}
+
+function notReplica(pool: string): Outcome {
+  return forbidden(`only the replicas below ${pool} give settings`);
+}
+
+function forbidden(message: string): Outcome {
+  return { refusal: { code: "FORBIDDEN", message } };
 }
 
 /** A root of an earlier release ends leases without this machine, and rejects the replicas that try to join. */

@@ -13,6 +13,7 @@
  * Watchers cost a write nothing: the host is told each revision once, and `StoreWatches` knows whom it concerns.
  */
 import type { Decision, Effects, Facts, LogMachine, Proposal, Refusal, Tables } from "../state/log-machine.js";
+import { unknownRequest } from "../state/unknown-request.js";
 import { Ledger, latestOf, progressOf } from "./ledger.js";
 import { changesSince, healthOf, historyOf, listKeys } from "./reading.js";
 import {
@@ -83,8 +84,10 @@ function decide(tables: Tables, proposal: Proposal<StoreRequest>, facts: Facts, 
       return { ...unwatch(tables, lease, request.id), answer: { type: "store.unwatched", revision } };
     case "store.watches":
       return { answer: { type: "store.watches", revision, watches: watchesOf(tables, lease) } };
-    default:
+    case "store.health":
       return { answer: { type: "store.health", revision, health: healthOf(tables, limits) } };
+    default:
+      return unknownRequest(request, "the store");
   }
 }
 

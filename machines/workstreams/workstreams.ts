@@ -11,6 +11,7 @@
  * WG8. What follows for many streams at once is spread over several decisions, so that none holds up the log for long.
  */
 import type { Effects, LogMachine } from "../state/log-machine.js";
+import { unknownRequest } from "../state/unknown-request.js";
 import { beat, begin, endAttempt, endTask, loseAttempt, save } from "./attempts.js";
 import { attend, choreOf, handOut } from "./chores.js";
 import { advance, callCheckpoint, endGroup, endMerge, retryMerge, stopGroup } from "./convergence.js";
@@ -105,8 +106,28 @@ function decide(desk: Desk, request: WorkstreamRequest, logProcess: string | und
       return desk.values<Group>("groups").map(({ name, state, sinceMs }) => ({ name, state, sinceMs }));
     case "stream.begin":
       return begin(desk, request, logProcess);
+    case "group.register":
+    case "group.seal":
+    case "group.cancel":
+    case "group.retryMerge":
+    case "group.remove":
+    case "group.wait":
+    case "group.describe":
+    case "group.contentions":
+    case "group.events":
+    case "group.read":
+    case "group.send":
+      return decideOfGroup(desk, request);
+    case "attempt.beat":
+    case "attempt.save":
+    case "attempt.end":
+    case "attempt.demand":
+    case "attempt.release":
+    case "attempt.send":
+    case "attempt.receive":
+      return decideOfAttempt(desk, request);
     default:
-      return "group" in request ? decideOfGroup(desk, request) : decideOfAttempt(desk, request);
+      return unknownRequest(request, "workstreams");
   }
 }
 
@@ -145,8 +166,10 @@ function decideOfGroup(desk: Desk, request: Extract<WorkstreamRequest, { readonl
           value: desk.get(`${request.what} ${group}`, request.stream),
         }
       );
-    default:
+    case "group.send":
       return send(desk, { group, id: null }, request);
+    default:
+      return request satisfies never;
   }
 }
 
@@ -175,8 +198,10 @@ function decideOfAttempt(
       return null;
     case "attempt.send":
       return send(desk, attempt, request);
-    default:
+    case "attempt.receive":
       return receive(desk, attempt, request);
+    default:
+      return request satisfies never;
   }
 }
 

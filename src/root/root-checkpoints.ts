@@ -4,6 +4,7 @@
  *
  * A sweep follows a decision after a delay, and repeats while any checkpoints exist. So an idle root without them reads nothing.
  */
+import { unknownRequest } from "../../machines/state/unknown-request.js";
 import { codeOf, textOf, toError } from "../base/mishaps.js";
 import type { Timer } from "../base/time/clock.js";
 import { setDelay } from "../base/time/manual-clock.js";
@@ -56,10 +57,18 @@ export class RootCheckpoints {
   }
 
   async answer(request: CheckpointRequest): Promise<Outcome> {
-    if (request.type === "task.describe") return await this.#describeWithNames(request.id);
-    if (request.type === "checkpoints.sweep") return await this.#sweepTask(request.task);
-    const place: CheckpointPlace = this.#port.inBacklog === undefined ? "store" : "backlog";
-    return { status: "answered", answer: place };
+    switch (request.type) {
+      case "task.describe":
+        return await this.#describeWithNames(request.id);
+      case "checkpoints.sweep":
+        return await this.#sweepTask(request.task);
+      case "checkpoints.locate": {
+        const place: CheckpointPlace = this.#port.inBacklog === undefined ? "store" : "backlog";
+        return { status: "answered", answer: place };
+      }
+      default:
+        return { status: "refused", ...unknownRequest(request, "checkpoints") };
+    }
   }
 
   /** Call it after each decision. */
