@@ -9,7 +9,7 @@
  * Heads and pieces are binary, so the store erases their history when they are deleted.
  */
 import { createHash } from "node:crypto";
-import { CHECKPOINTS_PREFIX } from "../../../machines/store/ledger.js";
+import { DATA, OWNERS } from "../../../machines/store/checkpoint-keys.js";
 import { CHECKPOINTS_SHARE } from "../../../machines/store/refusals.js";
 import type { StoreAnswer, StoreRequest, StoreVersion } from "../../../machines/store/requests.js";
 import { WrongStateError } from "../../base/errors.js";
@@ -26,8 +26,6 @@ import type {
   StoredCheckpoint,
 } from "./storage.js";
 
-const OWNERS = `${CHECKPOINTS_PREFIX}1/owners/`;
-const DATA = `${CHECKPOINTS_PREFIX}1/data/`;
 const PIECE_BYTES = 49_152;
 /** With the longest name and value, a head stays below the store's default `valueBytesMax`. */
 const MARKS_IN_HEAD_BYTES_MAX = 8_192;
