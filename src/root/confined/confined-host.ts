@@ -1,5 +1,10 @@
 /**
- * Serves the requests that confining parents pass on, each with its child's grant (CNF2).
+ * Serves the requests of confined children to the root's services. The root's ordinary handlers trust their caller, so
+ * without this class a child could use any key, lock or task.
+ *
+ * A confining parent wraps its child's request with a _scope_: the child's path, and the grant that lists what the child
+ * may use (CNF2). Below several such parents a request is wrapped several times, and every scope must allow it.
+ * A _guard_ checks that inside the root's decision, so it sees the same state as the service.
  *
  * CH1. A request that names another node's lease changes nothing, and does not keep that lease alive.
  * CH2. A lease that holds something which its grant no longer covers is not renewed. Its client hears that it is gone,
@@ -7,16 +12,13 @@
  */
 import { forbidden, isInside, type Scope } from "../../../machines/grants/grant.js";
 import { refuseHoldings } from "../../../machines/grants/holdings.js";
-import { refuseUngrantable } from "../../../machines/grants/request-rules.js";
 import { leaseOf, leaseOfBoot } from "../../../machines/leases/lease-tables.js";
 import type { Refusal, Tables } from "../../../machines/state/log-machine.js";
 import {
   type Gone,
   hostContract,
   type Opening,
-  type Outcome,
   type Outcomes,
-  PARTS,
   type Proposed,
   type Read,
   type ReadAnswer,
@@ -24,13 +26,14 @@ import {
   type Unsure,
 } from "../../coordination/host/host-contract.js";
 import type { HostDecisions } from "../../coordination/host/host-decisions.js";
-import { isCheckpointRequest } from "../../tasks/checkpoints/requests.js";
-import { TASKS } from "../../tasks/client/board-line.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
+import { reportRejection } from "../../tree/node/core/rejected-children.js";
 import type { HandlerContext } from "../../tree/node/options/commands.js";
 import type { ServiceHandlers } from "../../tree/node/options/contract.js";
 import { confinedContract, type ConfinedRequest } from "../../tree/node/routing/confinement.js";
 import { decodePayload } from "../../tree/protocol/payload.js";
+import { CheckedLeases } from "./checked-leases.js";
+import { planRead } from "./read-plan.js";
 import { type Guard, RequestGuard } from "./request-guard.js";
 
 export interface ConfinedHostPort {
@@ -40,7 +43,7 @@ export interface ConfinedHostPort {
   readonly term: number;
   /** The tables as decided so far. */
   readonly log: Tables;
-  /** As they serve a trusted node. */
+  /** The root's ordinary handlers, which check no grant. */
   readonly handlers: ServiceHandlers<typeof hostContract>;
   propose(proposed: Proposed, caller: string | null, guard: Guard): Promise<Outcomes | Gone | Unsure>;
   read(read: Read, caller: string | null, guard?: Guard): Promise<ReadAnswer | Unsure>;
@@ -50,7 +53,7 @@ export interface ConfinedHostPort {
 interface Grants {
   /** Innermost first. */
   readonly scopes: readonly Scope[];
-  /** Equal for equal grants. */
+  /** The JSON of all the grants, by which a change of one is noticed. */
   readonly text: string;
 }
 
@@ -59,8 +62,7 @@ const NO_GRANTS: Grants = { scopes: [], text: "" };
 export class ConfinedHost {
   readonly #port: ConfinedHostPort;
   readonly #guard: RequestGuard;
-  /** By lease, the text of the grants that cover all that it holds. */
-  readonly #covered = new Map<string, string>();
+  readonly #leases = new CheckedLeases();
 
   constructor(port: ConfinedHostPort) {
     this.#port = port;
@@ -76,11 +78,13 @@ export class ConfinedHost {
       case confinedContract.request.command:
         return this.serve(input as ConfinedRequest, context, grants);
       case hostContract.open.command:
-        return this.#endOfRepeated(input as Opening, context, grants) ?? handlers.open(input as Opening, context);
+        return this.#refuseReopen(input as Opening, context, grants) ?? handlers.open(input as Opening, context);
       case hostContract.renew.command:
-        return this.#endOf(input as Renewal, context, grants) ?? handlers.renew(input as Renewal, context);
+        return this.#refuseLease(input as Renewal, context, grants) ?? handlers.renew(input as Renewal, context);
       case hostContract.propose.command:
-        return this.#endOf(input as Proposed, context, grants) ?? this.#propose(input as Proposed, context, grants);
+        return (
+          this.#refuseLease(input as Proposed, context, grants) ?? this.#propose(input as Proposed, context, grants)
+        );
       case hostContract.ask.command:
         return this.#read(input as Read, context, grants);
       case hostContract.leave.command:
@@ -90,68 +94,74 @@ export class ConfinedHost {
     }
   }
 
-  /** A proposal has come without a grant. If its lease was confined before, it may be again, with more than it had. */
+  /** Call it for a proposal without a grant. What the lease gains by it is unchecked, and counted in no quota. */
   trusted(lease: string): void {
-    if (this.#covered.delete(lease)) this.#guard.recountQuotas();
+    const wasConfined = this.#leases.forget(lease);
+    if (wasConfined) this.#guard.recountQuotas();
   }
 
   leaseEnded(lease: string): void {
-    this.#covered.delete(lease);
+    this.#leases.forget(lease);
   }
 
   /** Returns the answer to a request whose lease the caller may not use, or null. */
-  #endOf({ lease }: { readonly lease: string }, { caller }: HandlerContext, { scopes, text }: Grants): Gone | null {
+  #refuseLease(
+    { lease }: { readonly lease: string },
+    { caller }: HandlerContext,
+    { scopes, text }: Grants,
+  ): Gone | null {
     const { log } = this.#port;
     const path = leaseOf(log, lease)?.path;
+    // The ordinary handler answers that the lease has ended.
     if (path === undefined) return null;
-    if (path === caller && this.#covered.get(lease) === text) return null;
-    const refusal = this.#guard.firstRefusal(scopes, (scope) =>
-      path === caller ? refuseHoldings(scope, log, lease) : foreignLease(scope),
-    ); // CH1, CH2
-    if (refusal !== null) return { status: "gone", why: refusal.message };
-    this.#covered.set(lease, text);
-    return null;
+    if (path !== caller) return goneFor(this.#guard.firstRefusal(scopes, foreignLease)); // CH1
+    if (this.#leases.isChecked(lease, text)) return null;
+    const refusal = this.#guard.firstRefusal(scopes, (scope) => refuseHoldings(scope, log, lease)); // CH2
+    if (refusal === null) this.#leases.checked(lease, text);
+    return goneFor(refusal);
   }
 
   /** A repeated opening keeps its lease alive as a renewal does, so it is checked as one (CH2). */
-  #endOfRepeated({ boot, attempt }: Opening, context: HandlerContext, grants: Grants): Gone | null {
+  #refuseReopen({ boot, attempt }: Opening, context: HandlerContext, grants: Grants): Gone | null {
     const { log } = this.#port;
     const lease = leaseOfBoot(log, boot) ?? "";
     const opened = leaseOf(log, lease);
     const isRepeated = opened?.path === context.caller && opened.attempt === attempt;
-    return isRepeated ? this.#endOf({ lease }, context, grants) : null;
+    return isRepeated ? this.#refuseLease({ lease }, context, grants) : null;
   }
 
   #propose(proposed: Proposed, { caller }: HandlerContext, { scopes, text }: Grants): Promise<unknown> {
     const { lease } = proposed;
     return this.#port.propose(proposed, caller, (decide) =>
       this.#guard.guarded(scopes, lease, (tables, facts) => {
-        // A proposal that has waited for the backlog may be decided after a request with a later grant.
-        if (this.#covered.get(lease) !== text) this.#covered.delete(lease);
+        // While this proposal waited for the backlog, its lease may have been checked against later grants.
+        // Those may not cover what the proposal adds, so the next request checks the lease again.
+        if (!this.#leases.isChecked(lease, text)) this.#leases.forget(lease);
         return decide(tables, facts);
       }),
     );
   }
 
   async #read(read: Read, { caller }: HandlerContext, { scopes }: Grants): Promise<ReadAnswer | Unsure> {
-    const { service, request } = read;
-    // The root keeps the parts of an answer for the caller that it has checked.
-    if (service === PARTS) return await this.#port.read(read, caller);
-    const refusal = this.#refuseUngrantable(scopes, read);
-    if (refusal !== null) return { status: "refused", refusal } satisfies Outcome;
+    const innermost = scopes[0] as Scope;
     const guard: Guard = (decide) => this.#guard.guarded(scopes, "", decide);
-    if (service !== TASKS || !isCheckpointRequest(request)) return await this.#port.read(read, caller, guard);
-    if (request.type === "checkpoints.locate") return await this.#port.read(read, caller);
-    // The root reads the names of checkpoints as itself, so the plain request is checked first.
-    const plain = await this.#port.read({ service, request: { ...request, withCheckpoints: false } }, caller, guard);
-    return plain.status === "answered" ? await this.#port.read(read, caller) : plain;
-  }
-
-  #refuseUngrantable(scopes: readonly Scope[], { service, request }: Read): Refusal | null {
-    const check = (scope: Scope): Refusal | null => refuseUngrantable(scope, service, request);
-    // A busy worker lists the queues by itself, only to word a warning. That is no fault to report.
-    const isRoutine = (request as { readonly type?: unknown } | null)?.type === "queue.list";
-    return isRoutine ? check(scopes[0] as Scope) : this.#guard.firstRefusal(scopes, check);
+    const plan = planRead(innermost, read);
+    switch (plan.kind) {
+      case "ungrantable":
+        if (plan.isReported) reportRejection(this.#port.core, innermost.path, plan.refusal);
+        return { status: "refused", refusal: plan.refusal };
+      case "part":
+      case "location":
+        return await this.#port.read(read, caller);
+      case "withCheckpoints": {
+        const plain = await this.#port.read(plan.plainRead, caller, guard);
+        return plain.status === "answered" ? await this.#port.read(read, caller) : plain;
+      }
+      case "plain":
+        return await this.#port.read(read, caller, guard);
+      default:
+        return plan satisfies never;
+    }
   }
 }
 
@@ -163,6 +173,10 @@ function withScope(outer: Grants, { path, grant }: ConfinedRequest, caller: stri
     throw new TypeError("a grant must be that of an ancestor of its caller");
   const scope: Scope = { path, grant: JSON.parse(grant) as Scope["grant"] };
   return { scopes: [scope, ...outer.scopes], text: outer.text + grant };
+}
+
+function goneFor(refusal: Refusal | null): Gone | null {
+  return refusal === null ? null : { status: "gone", why: refusal.message };
 }
 
 function foreignLease(scope: Scope): Refusal {

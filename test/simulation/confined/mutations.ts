@@ -43,9 +43,9 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
     bug: "a lease keeps its locks and workers after their grant is withdrawn",
     edits: [
       {
-        file: "src/root/confined/confined-host.ts",
-        find: "this.#covered.get(lease) === text) return null;",
-        replace: "this.#covered.has(lease)) return null;",
+        file: "src/root/confined/checked-leases.ts",
+        find: "this.#grantsByLease.get(lease) === grants",
+        replace: "this.#grantsByLease.has(lease)",
       },
     ],
     withinSeeds: 60,
@@ -119,7 +119,9 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
   {
     name: "foreign-lease-kept-alive",
     bug: "a request that names another's lease keeps that lease alive",
-    edits: [{ file: "src/root/confined/confined-host.ts", find: ": foreignLease(scope)", replace: ": null" }],
+    edits: [
+      { file: "src/root/confined/confined-host.ts", find: "(scopes, foreignLease)", replace: "(scopes, () => null)" },
+    ],
     withinSeeds: 60,
   },
   {
