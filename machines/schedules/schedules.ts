@@ -10,6 +10,7 @@
 import type { LinkedMachine } from "../state/linked-machine.js";
 import type { Proposal, Refusal } from "../state/log-machine.js";
 import { isSameData } from "../state/plain-data.js";
+import { unknownRequest } from "../state/unknown-request.js";
 import { freeDispatchers, hasDispatcher, join, leave, noDispatcher } from "./dispatchers.js";
 import { hasFired } from "./fired-ticks.js";
 import { healthOf } from "./health.js";
@@ -144,7 +145,7 @@ function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<Sched
     case "schedule.resume":
       return spec === undefined ? unknown(name) : setPaused(scheduler, name, spec, request.type === "schedule.pause");
     default:
-      return refuse("ROOT_TOO_OLD", "the root does not know this request about schedules: upgrade the root");
+      return unknownRequest(request, "schedules");
   }
 }
 
