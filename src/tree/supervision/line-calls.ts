@@ -8,11 +8,12 @@ import type { Readable } from "node:stream";
 import { getHeapStatistics } from "node:v8";
 import { memoryOfProcess } from "../../base/process-memory.js";
 
-/** Sizes are estimates: a pending line counts as its length plus this many bytes. */
-const LINE_BYTES = 200;
-/** Fewer pending bytes than these are not the reason for a full heap. */
-const PENDING_BYTES_MIN = 2_000_000;
-const MEASURE_EVERY_BYTES = 200_000;
+/** A pending line is blamed for at most this much of the heap's growth. The rest is the process's other data. */
+const BYTES_PER_LINE = 8_000;
+const BYTES_PER_CHARACTER = 8;
+/** In those bytes. That is 10,000 short lines, or 10 million characters. */
+const PENDING_BYTES_MIN = 80_000_000;
+const MEASURE_EVERY_BYTES = PENDING_BYTES_MIN / 10;
 const STALL_MS = 1_000;
 /** The stall once three quarters of the free heap are taken. The rest must last until a busy database is back. */
 const LONG_STALL_MS = 30_000;
@@ -39,7 +40,7 @@ export class LineCalls {
   call(line: string): void {
     try {
       const result = this.#onLine?.(line);
-      if (result instanceof Promise) this.#follow(result, line.length + LINE_BYTES);
+      if (result instanceof Promise) this.#follow(result, BYTES_PER_LINE + BYTES_PER_CHARACTER * line.length);
     } catch (error) {
       this.#fail(error);
     }
@@ -72,12 +73,13 @@ export class LineCalls {
     this.#pause(share > 3 / 4 ? LONG_STALL_MS : STALL_MS);
   }
 
-  /** Returns how much of the heap that was free is now in use. */
+  /** Returns how much of the heap that was free the pending lines may have taken. */
   #takenShareOfHeap(): number {
     const usedBytes = getHeapStatistics().used_heap_size;
     this.#heapBytes ??= memoryOfProcess().heapBytes;
     this.#otherBytes = Math.min(this.#otherBytes, usedBytes);
-    return (usedBytes - this.#otherBytes) / Math.max(1, this.#heapBytes - this.#otherBytes);
+    const takenBytes = Math.min(usedBytes - this.#otherBytes, this.#pendingBytes);
+    return takenBytes / Math.max(1, this.#heapBytes - this.#otherBytes);
   }
 
   #forget(call: Promise<unknown>, bytes: number): void {

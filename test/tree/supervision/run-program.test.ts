@@ -134,6 +134,22 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     },
   );
 
+  test("does not hold a batch of lines back because other data fills the heap", async () => {
+    const source = new URL("../../../src/tree/supervision/run-program.ts", import.meta.url).href;
+    const program = `import { runProgram } from "${source}";
+      let other = [];
+      const batch = [];
+      const onLine = () => new Promise((resolve) => {
+        if (batch.push(resolve) < 1_000) return;
+        if (other.length === 0) other = Array.from({ length: 190 }, () => Array(2 ** 17).fill(1.5));
+        for (const store of batch.splice(0)) store();
+      });
+      await runProgram("seq", ["-f", "%05000.0f", "5000"], { onLine });
+      console.log(other.length);`;
+    const flags = ["--max-old-space-size=256", "--import", "tsx", "--input-type=module", "--eval", program];
+    expect(await linesOf(process.execPath, flags, { env: { NO_COLOR: "1" } })).toEqual(["190"]);
+  });
+
   test("does not mind a program that never reads its input, and closes the stream", async () => {
     const input = new PassThrough();
     input.write(Buffer.alloc(10_000_000));
