@@ -2,18 +2,17 @@
  * Expires an original that an outage has kept from its site.
  *
  * Head office assigns tasks to a link until its lease ends, and cannot know which of them have arrived (LNK1). The site
- * knows that, but not how long an assignment has travelled. So the link asks before it makes the copy.
+ * knows that, but its clock may be wrong. So if an assignment looks overdue, the link asks before it makes the copy.
  *
- * LNK5. A linked original expires only under its link's present claim, and only if it cannot have had a copy.
+ * LNK5. A linked original expires only under its link's present claim, and only if it cannot have had a copy, unless
+ *       head office was restored to a time before that copy was released.
  */
 import { spokenDuration } from "../../state/spoken-duration.js";
 import type { Board } from "../board.js";
 import { endEarly } from "../ends.js";
 import type { RequestOf, TaskOutcome } from "../requests.js";
+import { CROSSING_MS } from "./overdue.js";
 import { linkedRowOf } from "./tables.js";
-
-/** How long a round trip over a working line may take. Without it, a short `waitMs` would expire every task. */
-export const CROSSING_MS = 5_000;
 
 export interface UncopiedTask {
   readonly waitMs: number;
@@ -24,7 +23,7 @@ export interface UncopiedTask {
   readonly linkAgeMs: number;
 }
 
-/** A site whose link is newer than the task may have lost the copy in a wipe or a restore. */
+/** A site whose link is newer than the task may have lost the copy in a wipe or a restore, so it runs the task. */
 export function judgeWait({ waitMs, waitedMs, ageMs, linkAgeMs }: UncopiedTask): "inTime" | "mayHaveRun" | "expired" {
   if (waitedMs <= waitMs + CROSSING_MS) return "inTime";
   return linkAgeMs > ageMs ? "expired" : "mayHaveRun";
@@ -39,9 +38,10 @@ export function expireIfOverdue(board: Board, { token, linkAgeMs }: RequestOf<"l
   const { attempts, dueMs } = board.stand(id);
   // After a failure at another worker, `dueMs` is not the start of the present wait.
   if (waitMs === null || row?.token !== token || attempts > 0) return { type: "link.noted" };
+  // Due times are by the clock. A creation time is by the log, whose time never goes back.
   const verdict = judgeWait({ waitMs, waitedMs: board.nowMs - dueMs, ageMs: board.logMs - createdMs, linkAgeMs });
   if (verdict !== "expired") return { type: "link.noted" };
-  const message = `it waited for ${spokenDuration(waitMs)}: it did not reach the site ${row.link} in time`;
+  const message = `it waited for ${spokenDuration(waitMs)}: the site ${row.link} has no copy of it`;
   endEarly(board, id, { state: "expired", message });
   return { type: "claim.void" };
 }

@@ -8,7 +8,6 @@
  * LNK4. A stopping copy starts no other attempt. A whole result completes it, and any other end of its claim cancels it.
  */
 import type { Board } from "../board.js";
-import { revokedClaimOf } from "../revoked-claims.js";
 import type { Claim } from "../rows.js";
 
 export const WITHDRAWN = "its original no longer waits for it";
@@ -19,7 +18,17 @@ export function isRunningCopy(board: Board, id: string): boolean {
 }
 
 export function isStopping(board: Board, id: string): boolean {
-  return isRunningCopy(board, id) && revokedClaimOf(board, id) !== undefined;
+  return isRunningCopy(board, id) && claimOf(board, id)?.isVoid !== false;
+}
+
+/** Whether a stopping copy has nothing left to wait for, because a root of 0.8.0 has closed its claim. */
+export function hasLostClaim(board: Board, id: string): boolean {
+  return isRunningCopy(board, id) && claimOf(board, id) === undefined;
+}
+
+function claimOf(board: Board, id: string): Claim | undefined {
+  const { lease, token } = board.stand(id);
+  return lease === null || token === null ? undefined : board.claim(lease, token);
 }
 
 /** Whether a stopping copy waits for the end of this claim. */

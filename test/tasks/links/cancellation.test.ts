@@ -131,3 +131,32 @@ it.for([
   await pass(5_000);
   expect(warnings).toEqual(expected);
 });
+
+it("ends a handler's wait for approval at the cancellation", async () => {
+  const { office, site, run, pass, sleep } = await startShop();
+  const ends: string[] = [];
+  const refund = ({ blocked }: Pick<TaskContext, "blocked">) =>
+    blocked({ message: "approval" }).then(
+      () => ends.push("paid"),
+      () => ends.push("gave up"),
+    );
+  await run(site.queue.work({ refund }));
+  await run(site.queue.work({ help: () => sleep(6_000) }));
+  const { id } = await run(office.queue.create({ type: "refund", ...AT_SITE }));
+  await pass(1_000);
+  await run(office.queue.cancel(id));
+  await pass(30_000);
+  expect(ends).toEqual(["gave up"]);
+  expect(await run(office.queue.list({ type: "ft.completedLate" }))).toEqual([]);
+});
+
+it("leaves no dead task for a running task that a newer one replaces", async () => {
+  const { office, site, run, pass, sleep } = await startShop();
+  await run(site.queue.work({ refund: () => sleep(8_000) }, { slots: 4 }));
+  const update = { type: "refund", replace: { key: "prices", cancelsRunning: true }, ...AT_SITE };
+  await run(office.queue.create(update));
+  await pass(3_000);
+  await run(office.queue.create(update));
+  await pass(30_000);
+  expect((await run(office.queue.list())).map(({ state }) => state).toSorted()).toEqual(["cancelled", "completed"]);
+});

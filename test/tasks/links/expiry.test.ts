@@ -1,7 +1,7 @@
 /** The `waitMs` of a task that head office has assigned to a link. */
 import { expect, it } from "vitest";
 import { judgeWait } from "../../../machines/tasks/links/expiry.js";
-import { AT_SITE, startShop } from "./kit.js";
+import { AT_SITE, SITE, startShop } from "./kit.js";
 
 async function startRefunds(leaseMs = 4_000) {
   const shop = await startShop({ services: { leaseMs }, confine: () => ({ creates: ["sale"], works: ["refund"] }) });
@@ -72,4 +72,12 @@ it("does not expire a task that a wiped site may have run", async () => {
   await run(site.start());
   await work();
   expect(await stateAfterHealing()).toBe("completed");
+});
+
+it("runs a task that has arrived in time without a word from head office", async () => {
+  const { site, network, run, pass, create } = await startRefunds();
+  network.cut([SITE], ["hq"]);
+  await create(60_000);
+  await pass(10_000);
+  expect(await run(site.queue.list())).toMatchObject([{ state: "completed" }]);
 });
