@@ -5,13 +5,14 @@
 import { describe, expect, it } from "vitest";
 import { type Executors, type RerunOptions, sequential, type StepDefinition } from "../../../src/workflows.js";
 import { orchestrated } from "../kit.js";
+import { RerunRecording } from "./rerun-recording.js";
 
 const PLACES = ["flat", "child", "grandchild", "mapped child", "child with an undo"] as const;
 const FAILURES = ["declined", "step timeout", "child timeout", "later step"] as const;
 const HANDLERS = ["none", "beside the payment", "at the top"] as const;
 const RELEASES = ["none", "beside the payment", "at the top"] as const;
 
-type Stage = Awaited<ReturnType<typeof orchestrated>>;
+type Stage = Awaited<ReturnType<typeof orchestrated>> & { readonly recording?: RerunRecording };
 
 interface Shape {
   readonly place: (typeof PLACES)[number];
@@ -56,7 +57,7 @@ function planOf({ place, failure, handler, release, hasRefund }: Shape): readonl
 }
 
 /** Fails the order `failures` times, and re-runs it after each. */
-async function play({ flows, ended }: Stage, shape: Shape, options: RerunOptions, failures: number) {
+async function play({ flows, ended, recording }: Stage, shape: Shape, options: RerunOptions, failures: number) {
   const known = new Set<string>();
   /** The names of the effects that stand, by their keys. */
   const standing = new Map<string, unknown>();
@@ -64,6 +65,7 @@ async function play({ flows, ended }: Stage, shape: Shape, options: RerunOptions
   let isBroken = true;
   const executors: Executors = {
     effect: async ({ idempotencyKey: key, input, stepId, signal }) => {
+      recording?.attempted(stepId, key);
       const fails = isBroken && input === "card";
       if (fails && shape.failure === "declined") throw Object.assign(new Error("declined"), { isFinal: true });
       if (known.has(key) || [...standing.values()].includes(input))
@@ -86,6 +88,7 @@ async function play({ flows, ended }: Stage, shape: Shape, options: RerunOptions
     isBroken = round < failures;
     surprises.clear();
     const preview = await flows.rerun(id, { ...options, dryRun: true });
+    recording?.previewed(preview);
     const difference = await flows.rerun(id, options);
     expect(preview).toEqual(difference);
     await ended(id);
@@ -95,8 +98,14 @@ async function play({ flows, ended }: Stage, shape: Shape, options: RerunOptions
       if (!lists[kind].some((name) => covers(name, step))) unlisted.push(surprise);
     }
   }
+  await recording?.ended(flows, id, titleOf(shape));
   const paid = [...standing.values()].filter((name) => name !== "alert").map(String);
   return { status: (await ended(id)).status, paid: paid.toSorted(), unlisted };
+}
+
+function titleOf({ failure, handler, release, hasRefund }: Shape): string {
+  const short = { none: "none", "beside the payment": "beside", "at the top": "top" };
+  return `${failure}, handler ${short[handler]}, release ${short[release]}${hasRefund ? ", refund" : ""}`;
 }
 
 /** The name of a `workflow` step stands for all steps of its child. */
@@ -106,20 +115,24 @@ function covers(name: string, step: string): boolean {
 }
 
 describe.each(PLACES)("an order that is paid in the place: %s", (place) => {
+  const snapshot = `recorded-reruns/${place.replaceAll(" ", "-")}`;
+
   it("is paid exactly once after two re-runs with keepKeys", { timeout: 120_000 }, async () => {
-    const stage = await orchestrated();
+    const stage = { ...(await orchestrated()), recording: new RerunRecording() };
     for (const shape of shapesAt(place)) {
       const expected = { status: "completed", paid: ["card", "voucher"], unlisted: [] };
       expect.soft(await play(stage, shape, { keepKeys: true }, 2), JSON.stringify(shape)).toEqual(expected);
     }
+    await expect(stage.recording.text).toMatchFileSnapshot(`${snapshot}.keep-keys.txt`);
   });
 
   it("has each repeated or suppressed effect on its list after a plain re-run", { timeout: 120_000 }, async () => {
-    const stage = await orchestrated();
+    const stage = { ...(await orchestrated()), recording: new RerunRecording() };
     for (const shape of shapesAt(place))
       expect
         .soft(await play(stage, shape, {}, 1), JSON.stringify(shape))
         .toMatchObject({ status: "completed", unlisted: [] });
+    await expect(stage.recording.text).toMatchFileSnapshot(`${snapshot}.plain.txt`);
   });
 });
 
