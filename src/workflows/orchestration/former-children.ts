@@ -13,7 +13,7 @@
 import { cancel } from "../../../machines/workflows/control.js";
 import { inherit, passedKeysOf } from "../../../machines/workflows/inherited-keys.js";
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
-import type { KeyLists } from "../../../machines/workflows/rerun-keys.js";
+import type { KeyLists } from "../../../machines/workflows/key-decision.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { childIdsOf, idempotencyKeyOf } from "../execution/assignment.js";
 import type { StateManager } from "../state/state-manager.js";

@@ -3,15 +3,15 @@ import type { Mutation } from "../../simulation/mutations/mutation.js";
 
 const ATTEMPTS = "machines/workflows/attempts.ts";
 const CHILDREN = "machines/workflows/children.ts";
-const KEYS = "machines/workflows/rerun-keys.ts";
+const KEYS = "machines/workflows/key-decision.ts";
 const WRITER = "src/workflows/orchestration/run-writer.ts";
 const ORCHESTRATION = "src/workflows/orchestration";
 const DRIVER = `${ORCHESTRATION}/run-driver.ts`;
 const TIMEOUTS = `${ORCHESTRATION}/timeouts.ts`;
 
 const BUGS: readonly (readonly [name: string, bug: string, file: string, find: string, replace: string])[] = [
-  ["new-key", "a re-run forgets the key of an unknown outcome", KEYS, "hasReaction || ", "true || "],
-  ["stale-key", "a re-run keeps the key of a payment that was reversed", KEYS, "hasReaction || ", ""],
+  ["new-key", "a re-run forgets the key of an unknown outcome", KEYS, "effect.hasReaction || ", "true || "],
+  ["stale-key", "a re-run keeps the key of a payment that was reversed", KEYS, "effect.hasReaction || ", ""],
   [
     "useless-wait",
     "an undo waits for a useless wait",
