@@ -1,9 +1,9 @@
 /**
- * Tells from an attempt's error whether its effect may have happened. If all errors counted alike, a re-run would either
- * repeat a charge that timed out, or send a declined one under its old idempotency key and get the same answer.
+ * Tells from an attempt's error whether its effect may have happened. If all errors counted alike, a re-run would
+ * either repeat a charge that timed out, or send a declined one under its old idempotency key and get the same answer.
  *
- * An error _leaves the outcome unknown_ if the answer was lost or could not be stored. A _verdict_ is a final answer for
- * the key, such as a declined card. Any other error changes nothing about what is known of earlier attempts.
+ * An error _leaves the outcome unknown_ if the answer was lost or could not be stored. A _verdict_ is a final answer
+ * for the key, such as a declined card. Any other error changes nothing about what is known of earlier attempts.
  */
 import type { StoredError } from "../state/stored-error.js";
 import type { StepError } from "./retry.js";

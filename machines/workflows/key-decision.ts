@@ -2,10 +2,10 @@
  * Decides which idempotency key a step has after a re-run. A new key can repeat a payment that went through. An old key
  * can suppress a payment that was refunded, or that is now for another amount.
  *
- * A _token_ is the version of the run at which an attempt started. Keys and the ids of child runs are built from tokens.
- * A _note_ (`UnknownOutcome`) holds the token of a step's old key and a digest of its old input. A step that starts with
- * a note uses that key if its input is the same. The effects of a `workflow` step are in its child, so its note also
- * names the child to resume or, if that is impossible, the children whose keys a new child inherits.
+ * A _token_ is the version of the run at which an attempt started. Keys and the ids of child runs are built from
+ * tokens. A _note_ (`UnknownOutcome`) holds the token of a step's old key and a digest of its old input. A step that
+ * starts with a note uses that key if its input is the same. The effects of a `workflow` step are in its child, so its
+ * note also names the child to resume or, if that is impossible, the children whose keys a new child inherits.
  *
  * WRK1. A step with an unknown outcome keeps its key, or its child, while its input has the same value.
  * WRK2. It does not if the caller asks for a new key, or if a later step has reacted to its failure and so may have
@@ -96,8 +96,8 @@ export function storedFieldsOf(decision: KeyDecision): StepFields {
       return { ...fields, firstToken: decision.token };
     case "resumeChild":
       return { ...fields, childToken: decision.childToken };
-    case "newKey":
-    case "decideAtStart":
+    default:
+      decision.type satisfies "newKey" | "decideAtStart";
       return fields;
   }
 }

@@ -2,8 +2,9 @@
  * Predicts what a re-run does to the idempotency keys inside child workflows. A child is resumed or replaced only when
  * its step starts again, so without this the re-run's result could not warn that a payment in a child will repeat.
  *
- * The preview re-runs a _copy_: a run that is loaded for this purpose and never written. It then follows the decision for
- * each `workflow` step (`key-decision.ts`) into that step's child. A child's step is listed as `parentStep/childStep`.
+ * The preview re-runs a _copy_: a run that is loaded for this purpose and never written. It then follows the decision
+ * for each `workflow` step (`key-decision.ts`) into that step's child. A child's step is listed as
+ * `parentStep/childStep`.
  */
 import { standingSteps } from "../../machines/workflows/inherited-keys.js";
 import type { KeyDecision, KeyLists } from "../../machines/workflows/key-decision.js";

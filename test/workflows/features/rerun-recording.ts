@@ -46,7 +46,7 @@ export class RerunRecording {
 async function storedRecordsOf(flows: Workflows, id: string): Promise<readonly string[]> {
   const changes = await flows.history(id);
   const records = changes
-    .flatMap(({ steps, plan }) => (plan === undefined ? steps : [{ format: plan.format }, ...steps]))
+    .flatMap(({ steps, plan }): readonly object[] => (plan === undefined ? steps : [{ format: plan.format }, ...steps]))
     .map((record) => JSON.stringify(record, (name, value: unknown) => (VARYING_FIELDS.test(name) ? 0 : value)));
   const children = await flows.list({ parent: id });
   for (const child of children.toSorted((one, other) => one.createdMs - other.createdMs))
