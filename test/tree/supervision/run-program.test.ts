@@ -156,6 +156,11 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     expect([await shell("echo done", { input }), input.destroyed]).toEqual([["done"], true]);
   });
 
+  test("rejects a stream of objects as input", async () => {
+    const input = new PassThrough({ objectMode: true }).end({ sku: "A1" });
+    await expect(runProgram("cat", [], { input })).rejects.toThrow("a stream of strings or bytes");
+  });
+
   test("cuts a line that has no end", async () => {
     const lines = await shell("head -c 200000000 /dev/zero; echo; echo next");
     expect(lines.map(({ length }) => length)).toEqual([2 ** 20, 4]);
