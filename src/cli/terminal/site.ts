@@ -15,7 +15,7 @@ import { printable, printLines, toJson } from "./text.js";
 import { printHelp, visit } from "./visit.js";
 
 const USAGE = "usage: fractal-tree site close PATH [--yes] [--json]";
-const HELP = `Closes a site of linkTasks for good, at head office. Stop the site first.
+const HELP = `Closes a site of linkTasks for good, at head office. First stop the site, and no longer declare it as a child.
 
   close PATH           cancels the tasks that need the site, releases the copies that it has sent, and deletes its link.
                        The copies still run. It lists the tasks that the site may have run

@@ -34,7 +34,7 @@ export function logLateResult(node: Endpoint, { id, type, attempt, worker, actor
   );
 }
 
-/** The worker cannot tell a handler that has given up from one that has paid anyway. */
+/** For a copy whose result does not count: its handler has outlasted the wait, or may have given up. */
 export function logDroppedResult(node: Endpoint, { id, type, attempt, worker }: Assignment): void {
   coreOf(node)?.log.warn(
     { event: "tasks.linkResultDropped", path: node.path, task: id, type, attempt, worker },

@@ -117,10 +117,13 @@ it("rejects the completion of a cancelled copy that was claimed by hand", async 
 
 it.for([
   ["returns", [expect.stringContaining("check whether it took effect")]],
+  ["outlasts the wait", [expect.stringContaining("check whether it took effect")]],
   ["throws", []],
 ] as const)("warns only of a dropped result when an aborted handler %s", async ([end, expected]) => {
   const { office, site, run, pass, sleep, warnings } = await startShop();
-  const refund = async ({ signal }: { readonly signal: AbortSignal }) => {
+  const refund = async (context: Pick<TaskContext, "signal">) => {
+    if (end === "outlasts the wait") return await sleep(14_000);
+    const { signal } = context;
     await sleep(2_000);
     if (end === "throws") signal.throwIfAborted();
   };
@@ -128,7 +131,7 @@ it.for([
   const { id } = await run(office.queue.create({ type: "refund", ...AT_SITE }));
   await pass(1_000);
   await run(office.queue.cancel(id));
-  await pass(5_000);
+  await pass(20_000);
   expect(warnings).toEqual(expected);
 });
 
