@@ -174,6 +174,7 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
   });
 
   test("rejects with the exit code and the end of the standard error, without secrets", async () => {
+    using copied = vi.spyOn(process.stderr, "write").mockReturnValue(true);
     const script = 'echo "no $API_TOKEN at postgres://me:hunter2@db" >&2; exit 3';
     await expect(shell(script, { env: { API_TOKEN: "abcdef123" } })).rejects.toMatchObject({
       code: "PROGRAM_FAILED",
@@ -182,6 +183,7 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
       signal: null,
       stderr: "no *** at postgres://***@db",
     });
+    await expect.poll(() => copied.mock.calls.join()).toContain("no abcdef123");
     await expect(shell("kill -TERM $$")).rejects.toMatchObject({ exitCode: null, signal: "SIGTERM" });
   });
 
