@@ -23,7 +23,7 @@ test("ends when it is released", () => {
 
 test("ends if a root of 0.8.0 has closed its claim", () => {
   const board = stoppingCopy();
-  for (const [token] of board.rows("claims a")) board.tables.apply({ table: "claims a", key: token, value: undefined }, 0);
+  for (const [token] of board.rows("claims a")) board.tables.apply({ table: "claims a", key: token });
   board.ask("oslo", CREATE);
   expect(board.describe(COPY).state).toBe("cancelled");
 });

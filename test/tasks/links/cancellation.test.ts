@@ -163,3 +163,18 @@ it("leaves no dead task for a running task that a newer one replaces", async () 
   await pass(30_000);
   expect((await run(office.queue.list())).map(({ state }) => state).toSorted()).toEqual(["cancelled", "completed"]);
 });
+
+it("lists a late payment whose handler has stopped waiting for help", async () => {
+  const { office, site, run, pass, sleep } = await startShop();
+  const refund = async ({ blocked }: Pick<TaskContext, "blocked">) => {
+    await blocked({ message: "advice" }, { timeoutMs: 500 }).catch(() => {});
+    await sleep(5_000);
+    void blocked({ message: "an unawaited request is no unhandled rejection" });
+  };
+  await run(site.queue.work({ refund }));
+  const { id } = await run(office.queue.create({ type: "refund", ...AT_SITE }));
+  await pass(3_000);
+  await run(office.queue.cancel(id));
+  await pass(30_000);
+  expect(await run(office.queue.list({ type: "ft.completedLate" }))).toHaveLength(1);
+});
