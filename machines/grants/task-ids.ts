@@ -38,6 +38,8 @@ export function isOwnGeneratedId(access: Access, board: Board, id: string): bool
       return leaseOf(access.log, origin.lease) === undefined && !isTakenByOther(access, board, id);
     case "other":
       return false;
+    default:
+      return origin satisfies never;
   }
 }
 

@@ -11,7 +11,8 @@
  * WRK2. It does not if the caller asks for a new key, or if a later step has reacted to its failure and so may have
  *      reversed the effect. The same then holds inside a child that it resumes.
  * WRK3. With `keepKeys`, WRK1 applies to every step whose effect may stand, also a completed one, whatever has reacted.
- * WRK4. Where WRK1 keeps nothing for certain, the step still has what `carry-over.ts` has left it.
+ * WRK4. Where WRK1 keeps nothing for certain, the step still has what it has _carried_ through the reset. A refund
+ *      carries its key unless the charge runs again, and a step whose child has failed carries that child.
  */
 import type { UnknownOutcome } from "./records.js";
 import type { StepFields } from "./run.js";
@@ -36,7 +37,10 @@ export interface KeyFacts {
   readonly effect: Effect;
   /** The tokens of a `workflow` step's children so far, the latest first. Null for any other step. */
   readonly children: { readonly tokens: readonly number[]; readonly resumable: number | undefined } | null;
-  /** From `carry-over.ts`: a failure handler's key, a key for the next failure only, and a child to resume. */
+  /**
+   * From `carry-over.ts` (WRK4). `firstToken` is a key to keep, and `childToken` a child to resume. `failureToken` is a
+   * clean-up step's key, which it keeps only if the steps before it fail again.
+   */
   readonly carried: Pick<StepFields, "firstToken" | "failureToken" | "childToken">;
   /** An earlier re-run has applied WRK2 to the step's child, and the step has not started since. */
   readonly hasPendingRenewal: boolean;
@@ -48,8 +52,8 @@ type KeyChoice =
   /** A new child takes over the keys of a former one (`inherited-keys.ts`). */
   | { readonly type: "inherit"; readonly token: number; readonly formerChildren: readonly number[] }
   /**
-   * With `decideAtStart`, the key depends on how other steps end. `childToken` is a carried child that the note does
-   * not name, which happens after a step was redefined as a `workflow` step.
+   * With `decideAtStart`, the key depends on how other steps end. `childToken` is rare: a step that was redefined as a
+   * `workflow` step can carry a child that its note does not name. It is stored already, and is here for the preview.
    */
   | { readonly type: "newKey" | "decideAtStart"; readonly childToken?: number | undefined };
 
@@ -121,7 +125,9 @@ function choiceOf({ children, carried }: KeyFacts, earlier: EarlierAttempt | nul
 
   const childToken = certain?.childToken ?? carried.childToken; // WRK4
   const formerChildren = earlier?.note.formerChildren;
-  if (formerChildren !== undefined)
-    return token === undefined ? { type: otherwise, childToken } : { type: "inherit", token, formerChildren };
-  return childToken === undefined ? { type: otherwise } : { type: "resumeChild", childToken };
+  // A note lists former children only if the latest child cannot be resumed.
+  if (formerChildren === undefined)
+    return childToken === undefined ? { type: otherwise } : { type: "resumeChild", childToken };
+  // A new child inherits their keys on the same condition on which a plain step keeps its key.
+  return token === undefined ? { type: otherwise, childToken } : { type: "inherit", token, formerChildren };
 }

@@ -22,6 +22,7 @@ export function openLink(board: Board, request: Open): TaskOutcome {
   return listed(board, ended, request.after);
 }
 
+/** A link names itself only in its own site's queue. */
 function tableOf({ link }: Pick<Open, "link">): string {
   return link === undefined ? LINKS : OWN_LINKS;
 }

@@ -40,6 +40,8 @@ export function classifySettlement({ copy, round }: Report, original: OriginalSt
       return "duplicate";
     case "givenUp":
       return copy === "completed" ? "late" : "duplicate";
+    default:
+      return original satisfies never;
   }
 }
 

@@ -2,7 +2,7 @@
  * Estimates how many bytes a link should have in flight: those that cross in a round trip and one more second. That is
  * the _limit_. A _probe_ times how long the peer takes to acknowledge what is in flight at one moment.
  *
- * LB1. There is no limit until a probe is slow, and none again once it has not been needed for a while.
+ * LB1. There is no limit until a probe is late, and none again once it has not been needed for a while.
  * LB2. The fastest probe stands for the round trip, so a distant peer is not taken for a slow one.
  */
 import type { Clock } from "../../base/time/clock.js";
@@ -46,6 +46,8 @@ export function limitAfter(outcome: ProbeOutcome, limitBytes: number, fittingByt
       return fittingBytes;
     case "fast":
       return Math.max(limitBytes, fittingBytes);
+    default:
+      return outcome satisfies never;
   }
 }
 
