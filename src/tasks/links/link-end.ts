@@ -3,6 +3,9 @@ import { weigh } from "../../../machines/tasks/board.js";
 import type { LinkNotice, Original } from "../../../machines/tasks/links/requests.js";
 import { keyOf } from "../../../machines/tasks/links/tables.js";
 import type { Assignment, OfLink, RequestOf, TaskAnswer } from "../../../machines/tasks/requests.js";
+import { unlessAborted } from "../../base/async/abort.js";
+import { codeOf } from "../../base/mishaps.js";
+import { firstOf } from "../../base/shared-listeners.js";
 import type { AnswerTo, BoardLine } from "../client/board-line.js";
 import type { RemoteBoard } from "../client/task-board.js";
 import type { FollowedTasks } from "../creator/followed-tasks.js";
@@ -25,10 +28,13 @@ export interface LinkClaim {
 
 export class LinkEnd {
   readonly client: QueueClient;
+  /** Called when the read of one input has outlasted a second lease. An outage explains only the first. */
+  onSlowRead: () => void = () => {};
   /** Given only in the site's own queue. */
   readonly #name: { readonly link?: string };
   /** Given only in head office's queue. */
   readonly #pace: LinePace | undefined;
+  #latestRepeatedRead: Promise<unknown> = Promise.resolve();
 
   constructor(client: QueueClient, ownLink: string | null, pace?: LinePace) {
     this.client = client;
@@ -49,6 +55,37 @@ export class LinkEnd {
     const proposeInTurn = (line: BoardLine): Promise<AnswerTo<Type>> =>
       pace.windowOf(line.lease).run(weigh(named), () => line.propose<Type>(named, signal), signal);
     return this.client.board.withLine(proposeInTurn, signal);
+  }
+
+  /**
+   * Reads an input that was too large for its assignment. After a lost lease, such reads wait for the next one and go one
+   * at a time. Otherwise their repetitions could fill a slow line, so that no lease would open again.
+   */
+  async readInput({ line, assignment }: LinkClaim, signal: AbortSignal): Promise<unknown> {
+    let leases = 0;
+    const read = (under: BoardLine): Promise<unknown> => {
+      leases += 1;
+      if (leases > 2) this.onSlowRead();
+      return this.#readWhileLeased(under, assignment.id, signal);
+    };
+    try {
+      return await read(line);
+    } catch (error) {
+      if (codeOf(error) !== "LEASE_LOST") throw error;
+    }
+    const reading = this.#latestRepeatedRead.then(() => this.client.board.withLine(read, signal));
+    this.#latestRepeatedRead = reading.catch(() => {});
+    return await unlessAborted(reading, signal);
+  }
+
+  async #readWhileLeased(line: BoardLine, id: string, outer: AbortSignal): Promise<unknown> {
+    const { signal, forget } = firstOf(outer, line.lease.signal);
+    const { board } = this.client;
+    try {
+      return (await board.ask<"task.value">({ type: "task.read", id, what: "input" }, signal)).value;
+    } finally {
+      forget();
+    }
   }
 
   /** Reads all pages, under one lease. */

@@ -27,6 +27,7 @@ export class LinkProblems {
   /** What the originals' queue has last been sent. */
   #reported: string | null = null;
   #isReportedDown = false;
+  #hasWarnedOfSlowLine = false;
 
   constructor(port: LinkProblemsPort) {
     this.#port = port;
@@ -57,6 +58,16 @@ export class LinkProblems {
     const cause = !isRootTooOld(error) && { err: toError(error) };
     const fields = { event: "tasks.linkDelayed", path: core.path, link, type, ...cause };
     core.log.warn(fields, this.#describe(type, error));
+  }
+
+  warnOfSlowLine(): void {
+    if (this.#hasWarnedOfSlowLine) return;
+    this.#hasWarnedOfSlowLine = true;
+    const { core, link } = this.#port;
+    core.log.warn(
+      { event: "tasks.linkSlow", path: core.path, link },
+      `tasks from head office take too long to reach ${link}: if its line is slow, lower the option slots of linkTasks, or send smaller inputs`,
+    );
   }
 
   /** Call it after `link.open`, which clears the problem in the queue. */
