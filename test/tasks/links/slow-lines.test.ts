@@ -1,4 +1,4 @@
-/** How a backlog crosses the line from a site to head office, in virtual time. */
+/** How a backlog crosses the line between a site and head office, in virtual time. */
 import { createNode, type Log, memoryLog } from "fractal-tree";
 import { linkTasks, startApp } from "fractal-tree/app";
 import { hosting, tasks } from "fractal-tree/services";
@@ -24,10 +24,13 @@ async function startShip({ roundTripMs = 10, commitMs = 0, slots = 100 } = {}) {
   const node = world.process("ship", (here) =>
     createNode({ path: "hq.ship", ...here, autonomous: true, logger: "silent" }),
   );
-  const starting = startApp({ name: "ship", storage: "memory", clock: world.clock, logger: "silent" });
+  const warnings: unknown[] = [];
+  const warn = (fields: object): void => void warnings.push((fields as { readonly event?: string }).event);
+  const logger = { debug: () => {}, info: () => {}, warn, error: warn };
+  const starting = startApp({ name: "ship", storage: "memory", clock: world.clock, logger });
   await world.run(10_000);
   const app = await starting;
-  linkTasks(app, node, { up: ["report"], down: ["fetch", "order"], slots });
+  linkTasks(app, node, { up: ["report"], down: ["fetch", "order", "watch"], slots });
   void tasks(office).work({ report: () => {} }, { slots: 100 });
   void app.tasks.work({ fetch: ({ input }) => "x".repeat(Number(input)), order: () => {} }, { slots: 100 });
   await world.run(20_000);
@@ -37,7 +40,12 @@ async function startShip({ roundTripMs = 10, commitMs = 0, slots = 100 } = {}) {
     orders: (bytes: number) => tasks(office).create({ type: "order", input: "x".repeat(bytes), ...AT_SHIP }),
   };
   /** Returns the milliseconds until all tasks have their results. */
-  const cross = async (values: keyof typeof create, count: number, bytes: number): Promise<number> => {
+  const cross = async (
+    values: keyof typeof create,
+    count: number,
+    bytes: number,
+    withinMs = 400_000,
+  ): Promise<number> => {
     const startMs = world.clock.now();
     let ended = 0;
     const runOne = async (): Promise<void> => {
@@ -46,12 +54,12 @@ async function startShip({ roundTripMs = 10, commitMs = 0, slots = 100 } = {}) {
       ended += 1;
     };
     for (let number = 0; number < count; number += 1) void runOne();
-    await world.until(() => ended === count, { withinMs: 400_000 });
+    await world.until(() => ended === count, { withinMs });
     expect(ended).toBe(count);
     return world.clock.now() - startMs;
   };
   const slowDown = () => world.network.throttle(["ship"], SLOW_BYTES_PER_SECOND);
-  return { world, office, create, cross, slowDown };
+  return { world, app, warnings, office, create, cross, slowDown };
 }
 
 it.each([
@@ -77,6 +85,63 @@ it("brings a backlog down a slow line with few slots", async () => {
   const { cross, slowDown } = await startShip({ slots: 2 });
   slowDown();
   expect(await cross("orders", 12, 8_000)).toBeLessThan(120_000);
+});
+
+it.each([
+  { count: 12, bytes: 8_000 },
+  { count: 100, bytes: 1_000 },
+  { count: 100, bytes: 8_000 },
+])("brings $count inputs of $bytes bytes down a slow line, and warns once", async ({ count, bytes }) => {
+  const { warnings, cross, slowDown } = await startShip();
+  slowDown();
+  await cross("orders", count, bytes, 1_000_000);
+  expect(warnings.filter((event) => event === "tasks.linkSlow")).toHaveLength(1);
+});
+
+it.each([40_000, 60_000])("warns that an input of %i bytes does not come down a slow line", async (bytes) => {
+  const { world, warnings, create, slowDown } = await startShip();
+  slowDown();
+  void create.orders(bytes);
+  await world.run(600_000);
+  expect(warnings).toContain("tasks.linkSlow");
+});
+
+it("fills all slots with copies that run for long, down a slow line", async () => {
+  const { world, app, office, slowDown } = await startShip({ slots: 30 });
+  let running = 0;
+  const watch = (): Promise<void> => {
+    running += 1;
+    return new Promise(() => {});
+  };
+  void app.tasks.work({ watch }, { slots: 100 });
+  slowDown();
+  const task = { type: "watch", input: "x".repeat(8_000), ...AT_SHIP };
+  for (let number = 0; number < 30; number += 1) void tasks(office).create(task);
+  await world.run(800_000);
+  expect(running).toBe(30);
+});
+
+it("takes tasks at full speed once a slow line is fast again", async () => {
+  const { world, cross, slowDown } = await startShip({ roundTripMs: 600 });
+  const beforeMs = await cross("orders", 300, 100);
+  slowDown();
+  await cross("orders", 30, 8_000, 1_000_000);
+  world.network.throttle(["ship"], 1e9);
+  expect(await cross("orders", 300, 100)).toBeLessThan(beforeMs + 10_000);
+  await world.run(20_000);
+  expect(await cross("orders", 300, 100)).toBeLessThan(1.1 * beforeMs);
+});
+
+it("takes a whole backlog at once after ordinary outages", async () => {
+  const { world, warnings, create, cross } = await startShip({ roundTripMs: 1_200 });
+  for (let outage = 0; outage < 2; outage += 1) {
+    world.network.partition(["hq"], ["ship"]);
+    for (let number = 0; number < 100; number += 1) void create.orders(4_000);
+    await world.run(60_000);
+    world.network.heal();
+    await cross("orders", 1, 1);
+  }
+  expect(warnings).not.toContain("tasks.linkSlow");
 });
 
 it("returns to the usual lease after a longer one", async () => {
