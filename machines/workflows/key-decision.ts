@@ -11,8 +11,8 @@
  * WRK2. It does not if the caller asks for a new key, or if a later step has reacted to its failure and so may have
  *      reversed the effect. The same then holds inside a child that it resumes.
  * WRK3. With `keepKeys`, WRK1 applies to every step whose effect may stand, also a completed one, whatever has reacted.
- * WRK4. Where WRK1 keeps nothing for certain, the step still has what it has _carried_ through the reset. A refund
- *      carries its key unless the charge runs again, and a step whose child has failed carries that child.
+ * WRK4. Before this decision, `carry-over.ts` has _carried_ some tokens into the step's new record: a refund's key unless
+ *      the charge runs again, or a child that has failed. They apply wherever WRK1 keeps nothing for certain, even under WRK2.
  */
 import type { UnknownOutcome } from "./records.js";
 import type { StepFields } from "./run.js";
@@ -25,6 +25,7 @@ export interface EarlierAttempt {
 
 /** What is known of a step's effect before the re-run. */
 export type Effect =
+  /** Its `undo` has reversed it, so the old key would suppress an effect that is needed again. */
   | { readonly type: "undone" }
   /** The step has not started, has completed, or has clearly failed. */
   | { readonly type: "known" }
@@ -53,7 +54,8 @@ type KeyChoice =
   | { readonly type: "inherit"; readonly token: number; readonly formerChildren: readonly number[] }
   /**
    * With `decideAtStart`, the key depends on how other steps end. `childToken` is rare: a step that was redefined as a
-   * `workflow` step can carry a child that its note does not name. It is stored already, and is here for the preview.
+   * `workflow` step can carry a child that its note does not name. It is stored already, and is here only
+   * so that `key-preview.ts` can list the steps of that child.
    */
   | { readonly type: "newKey" | "decideAtStart"; readonly childToken?: number | undefined };
 
