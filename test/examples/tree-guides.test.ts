@@ -1,4 +1,4 @@
-/** Runs the programs of the guides to machines, embedding, confining, sites and model-based tests, as they are printed. */
+/** Runs the programs of the tree's guides and of the page on model-based tests, as they are printed. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -26,14 +26,14 @@ function filesOf(page: string): string {
 
 test("a service's machine follows its node", async () => {
   const args = ["--import", "tsx", "checkout.mts"];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/embedding.md") });
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/machines.md") });
   expect(stdout).toBe("open\nclosed\n");
 });
 
-test("a tick reaches the quote that a venue has listed", async () => {
-  const args = ["--import", "tsx", "main.mts"];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/machines.md") });
-  expect(stdout).toBe("97\n");
+test("a child without a machine is added, gets its document and reports it", async () => {
+  const args = ["--import", "tsx", "tenants.ts"];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/supervision.md") });
+  expect(stdout).toBe("acme { applied: { quota: 5 } }\n");
 });
 
 test("a confined plug-in gets the rejection that the guide prints", async () => {

@@ -10,7 +10,7 @@ const OPENS = /\b(?:startApp|connectApp|createNode|createClient)[(<]/;
 /** The program stops what it has opened, or its supervisor does. */
 const CLOSES = /^await (?:using \w+ = (?:await \w+App|createNode|createClient)|\w+\.(?:stop|shutdownTree)|runChild)\(/m;
 /** A generated test stops the nodes that its factory creates. */
-const GENERATED = /\bnodePaths\(\(\w+\) => createNode\(/g;
+const GENERATED = /\b(?:nodePaths|testNode(?:<typeof \w+>)?)\(\(\w+\) => createNode\(/g;
 
 function keepsRunning(code: string): boolean {
   return SERVES.test(code) || (OPENS.test(code.replaceAll(GENERATED, "")) && !CLOSES.test(code));
@@ -19,6 +19,8 @@ function keepsRunning(code: string): boolean {
 test.for([
   ["nodePaths((here) => createNode(here));", false],
   ["nodePaths((here) => createNode(here)); createNode({});", true],
+  ["testNode<typeof pump>((here) => createNode(here));", false],
+  ["testNode((here) => createNode(here)); createNode({});", true],
 ] as const)("%s keeps running: %s", ([code, expected]) => {
   expect(keepsRunning(code)).toBe(expected);
 });
@@ -29,6 +31,7 @@ test("each long-running program has a scenario, and each scenario has its progra
       .filter(({ language, code }) => /^[jt]s/.test(language) && keepsRunning(code))
       .map(({ file, line }) => `${page}: ${file ?? `line ${line}`}`),
   );
-  const covered = new Set(SCENARIOS.flatMap(({ page, files }) => files.map((file) => `${page}: ${file}`)));
+  const onPaths = SCENARIOS.filter(({ page }) => PAGES.has(page));
+  const covered = new Set(onPaths.flatMap(({ page, files }) => files.map((file) => `${page}: ${file}`)));
   expect(printed.toSorted()).toEqual([...covered].toSorted());
 });

@@ -1,7 +1,7 @@
 /** Follows the tutorials as a reader would: saves their files, runs their commands and compares their output. */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
@@ -14,8 +14,6 @@ import { freePort } from "../support/ports.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 const ROOT = join(import.meta.dirname, "../..");
-
-type Launch = (command: string) => Program;
 
 interface Program {
   readonly child: ChildProcess;
@@ -44,15 +42,6 @@ function run(cwd: string, command: string, variables: NodeJS.ProcessEnv, expecte
   return { child, expected, output: () => output, closed: once(child, "close") };
 }
 
-/** Each launch consumes the next of the tutorial's `console` blocks, which must show the same command. */
-function launcher(cwd: string, natsUrl: string, remaining: CodeBlock[]): Launch {
-  return (command) => {
-    const [prompt, ...lines] = remaining.shift()?.code.split("\n") ?? [];
-    if (prompt !== `$ npx tsx ${command}`) throw new Error(`expected the tutorial to run ${command}, got ${prompt}`);
-    return run(cwd, command, { NATS_URL: natsUrl }, lines.join("\n"));
-  };
-}
-
 /** Expects a clean exit with the tutorial's output. `normalize` removes what may differ between runs. */
 async function finished(program: Program, normalize = (output: string): unknown => output): Promise<void> {
   const [code] = await program.closed;
@@ -70,40 +59,68 @@ async function pressCtrlC(program: Program): Promise<void> {
   await finished(program);
 }
 
-/** Either replica may get the first call. */
-const inAnyOrder = (output: string): readonly string[] => output.split(/ at |\n/).toSorted();
+const linesOf = (text: string): string[] =>
+  text
+    .replaceAll(/process \d+/g, "process")
+    .trim()
+    .split(/\s*\n\s*/);
 
-/** Warnings contain the process id, and arrive through another pipe than the other lines. */
-function withWarningsApart(output: string): unknown {
-  const lines = output.replaceAll(/^\(node:\d+\)/gm, "(node)").split("\n");
-  return {
-    warnings: lines.filter((line) => line.startsWith("(")),
-    printed: lines.filter((line) => !line.startsWith("(")),
-  };
+/** Returns the lines of an excerpt from the first that the output lacks. Other lines may come between them. */
+function missingLines(output: string, excerpt: string): readonly string[] {
+  const missing = linesOf(excerpt);
+  for (const line of linesOf(output)) if (line === missing[0]) missing.shift();
+  return missing;
 }
 
 test("the programs of the tutorial on nodes print what it shows", async () => {
-  await using server = await startNatsServer({ jetstream: true });
+  await using server = await startNatsServer();
   const blocks = blocksOf("nodes-tutorial.md");
+  const cwd = saveFiles(blocks);
   const remaining = blocks.filter(({ language }) => language === "console");
-  const launch = launcher(saveFiles(blocks), server.url, remaining);
-  await finished(launch("one-process.ts"));
-  await finished(launch("supervisor.ts"), withWarningsApart);
+  const shownFor = (command: string): string => {
+    const [prompt, ...lines] = remaining.shift()?.code.split("\n") ?? [];
+    expect(prompt).toBe(`$ ${command}`);
+    return lines.join("\n");
+  };
+  const printed = (program: Program, excerpt: string): Promise<void> =>
+    expect.poll(() => missingLines(program.output(), excerpt)).toEqual([]);
+  const stop = async (program: Program, warnings: readonly string[]): Promise<void> => {
+    program.child.kill("SIGINT");
+    expect(await program.closed).toEqual([0, null]);
+    expect(program.output().match(/(?<=^\(node:\d+\) )\S+/gm) ?? []).toEqual(warnings);
+  };
 
-  const firstRoot = await ready(launch("root.ts"));
-  const blue = await ready(launch("replica.ts blue"));
-  const green = await ready(launch("replica.ts green"));
-  await finished(launch("order.ts"), inAnyOrder);
-  await pressCtrlC(blue);
-  await finished(launch("order.ts"));
+  const first = run(cwd, "main.ts", {}, shownFor("npx tsx main.ts"));
+  await printed(first, first.expected);
+  process.kill(Number(/beta is process (\d+)/.exec(first.output())?.[1]), "SIGKILL");
+  await printed(first, first.expected + shownFor("kill -9 4242"));
+  const links = first.output().match(/http:\S+/g) ?? [];
+  expect(await Promise.all(links.map(async (link) => (await fetch(link)).status))).toEqual([200, 200]);
+  await stop(first, ["[supervision.restarting]"]);
 
-  await finished(launch("enqueue.ts"));
-  await pressCtrlC(firstRoot);
-  const secondRoot = await ready(launch("root.ts"));
-  const worker = await ready(launch("worker.ts"));
-
-  for (const each of [worker, green, secondRoot]) await pressCtrlC(each);
+  const overNats = (file: string): Program =>
+    run(cwd, file, { NATS_URL: server.url }, shownFor(`NATS_URL=127.0.0.1:4222 npx tsx ${file}`));
+  const second = overNats("main.ts");
+  await printed(second, second.expected);
+  await finished(overNats("plan.ts"));
+  await printed(second, `${second.expected}beta []`);
+  await stop(second, []);
   expect(remaining).toEqual([]);
+});
+
+test("the generated test of the tutorial on nodes passes, and finds the planted bug", async () => {
+  const blocks = blocksOf("nodes-tutorial.md");
+  const cwd = saveFiles(blocks);
+  const passing = run(cwd, "--test --test-reporter=tap venue.test.ts", {});
+  expect([await passing.closed, passing.output()]).toEqual([[0, null], expect.stringContaining("# pass 1\n")]);
+
+  const venue = join(cwd, "venue.ts");
+  writeFileSync(venue, readFileSync(venue, "utf8").replace('["takePlan", "subscribe"]', '"takePlan"'));
+  const failing = run(cwd, "--test --test-reporter=tap venue.test.ts", {});
+  expect(await failing.closed).toEqual([1, null]);
+  const shown = blocks.findLast(({ language }) => language === "text")?.code ?? "";
+  expect(shown).toContain("the check has failed");
+  expect(missingLines(failing.output(), shown)).toEqual([]);
 });
 
 test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS", async () => {

@@ -17,7 +17,12 @@ export async function expectReadmeExampleToRun(project: string): Promise<void> {
   await expectTreeToRun(project, blocks);
 
   const run = (...args: readonly string[]) => runAsUser(project, process.execPath, TSX, ...args);
-  expect((await run("--test", "shop.test.mts")).stdout).toMatch(/ pass [1-9]\d*\n. fail 0\n/);
+  expect((await run("--test", "pump.test.mts")).stdout).toMatch(/ pass [1-9]\d*\n. fail 0\n/);
+  const machines = join(project, "machines.mts");
+  await writeFile(machines, (await readFile(machines, "utf8")).replace("exit: sendParent", "entry: sendParent"));
+  await expect(run("--test", "pump.test.mts")).rejects.toMatchObject({
+    stdout: expect.stringContaining("fails on this path"),
+  });
   expect(await run("order.mts")).toEqual({ stdout: "unpaid\n", stderr: "" });
   expect(await run("order.mts")).toEqual({ stdout: "paid\n", stderr: "" });
 }

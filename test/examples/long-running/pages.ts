@@ -1,4 +1,4 @@
-/** The long-running programs of the README and the two reading paths. Only this table names their pages. */
+/** The long-running programs of the README, the two reading paths and a hosting root. Only this table names their pages. */
 import {
   billing,
   chat,
@@ -12,6 +12,7 @@ import {
 import type { Deployment } from "./deployment.js";
 import {
   embeddedServices,
+  marketData,
   parentOverNats,
   poolAndWorker,
   supervisedChildren,
@@ -27,7 +28,8 @@ interface Scenario {
 
 export const SCENARIOS: readonly Scenario[] = [
   { page: "../README.md", files: ["parent.mts"], run: parentOverNats },
-  { page: "nodes-tutorial.md", files: ["root.ts", "replica.ts", "worker.ts"], run: poolAndWorker },
+  { page: "nodes-tutorial.md", files: ["socket.ts", "main.ts"], run: marketData },
+  { page: "guides/from-parts.md", files: ["root.ts", "worker.ts"], run: poolAndWorker },
   { page: "guides/embedding.md", files: ["service.mts", "orders.mts", "shop.mts"], run: embeddedServices },
   { page: "getting-started.md", files: ["server.ts"], run: shopOnPostgres },
   { page: "getting-started.md", files: ["server.ts"], run: shopOnNats },

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createClient, contract, operation } from "fractal-tree";
+import { createClient } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { tasks } from "fractal-tree/services";
 import { expect } from "vitest";
@@ -12,9 +12,18 @@ import type { Deployment } from "./deployment.js";
 import { errorsUnderLoad, untilWorking, wrongAnswers } from "./load.js";
 import type { Program } from "./program.js";
 
-const orders = contract("orders", 1, { reserve: operation<{ sku: string; quantity: number }, string>() });
+/** The reader's member of the root's pool, which answers with its name. */
+const REPLICA = `import { createNode, memberPath, stopOnSignals } from "fractal-tree";
+  import { transport } from "./connect.js";
+  const replica = createNode({ path: memberPath("shop.orders"), transport, commands: { reserve: () => process.argv[2] } });
+  stopOnSignals(replica);
+  await replica.start();
+  await replica.until("SYNCHRONIZED");
+  await replica.ended;
+  await transport.close();`;
 
 export async function poolAndWorker(deployment: Deployment): Promise<void> {
+  deployment.save("replica.ts", REPLICA);
   const nats = await deployment.nats();
   // Without a root, the replica and the worker stay in their top-level waits.
   for (const command of ["replica.js", "worker.js", "root.js"]) await deployment.interruptStart(command);
@@ -23,10 +32,10 @@ export async function poolAndWorker(deployment: Deployment): Promise<void> {
   const blue = await deployment.start("replica.js blue");
   const green = await deployment.start("replica.js green");
 
-  const transport = await connectNats({ servers: nats.url, tree: "tutorial", waitOnFirstConnect: true });
+  const transport = await connectNats({ servers: nats.url, tree: "acme", waitOnFirstConnect: true });
   deployment.test.onTestFinished(() => transport.close());
   await using client = createClient({ root: "shop", name: "test", transport });
-  const reserve = (): Promise<string> => client.call("shop.orders", orders.reserve, { sku: "A1", quantity: 1 });
+  const reserve = (): Promise<string> => client.call<string>("shop.orders", "reserve");
   const queued: number[] = [];
   let lastOrder = 0;
   const enqueue = async (): Promise<void> => {
@@ -54,7 +63,11 @@ export async function poolAndWorker(deployment: Deployment): Promise<void> {
 
   expect(await errorsUnderLoad(reserve, () => green.stop())).toEqual([]);
   expect(await errorsUnderLoad(enqueue, () => worker.stop())).toEqual([]);
+  await enqueue(); // This task has no worker until the root has restarted.
+  await root.stop();
+  root = await deployment.start("root.js");
   worker = await deployment.start("worker.js");
+  await expectService("red");
   await errorsUnderLoad(enqueue, async () => {
     await root.stop();
     root = await deployment.start("root.js");
@@ -142,6 +155,24 @@ export async function supervisedChildren(deployment: Deployment): Promise<void> 
   await runSupervisor(deployment, "shop.js", "mailer.js");
 }
 
+/** Only the compiled child's name differs from the page. */
+export async function marketData(deployment: Deployment): Promise<void> {
+  const code = readFileSync(join(deployment.folder, "main.js"), "utf8");
+  deployment.save("main.ts", code.replace("beta.ts", "beta.js"));
+  await runSupervisor(deployment, "main.js", "beta.js");
+
+  const nats = await deployment.nats();
+  await deployment.interruptStart("main.js");
+  const main = await deployment.start("main.js");
+  await main.printed("beta [ 'BTC' ]");
+  await deployment.outage(nats);
+  const plan = await deployment.start("plan.js");
+  await plan.exited();
+  expect(plan.stdout).toBe("97\n");
+  await nats.crash();
+  await main.stop();
+}
+
 /** Only the port and the compiled child's name differ from the page. */
 export async function parentOverNats(deployment: Deployment): Promise<void> {
   const nats = await deployment.nats();
@@ -158,7 +189,9 @@ export async function parentOverNats(deployment: Deployment): Promise<void> {
   parent.stdout = "";
   process.kill(first, "SIGKILL");
   const second = await childOf(parent, "child.mjs", first);
-  await parent.printed("child stock ready");
+  await parent.printed("child pump ready");
+  parent.stdout = "";
+  await parent.printed("COORD_COMPLETE");
   await parent.stop();
   expect(isRunning(second)).toBe(false);
 }
