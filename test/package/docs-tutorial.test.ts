@@ -103,7 +103,7 @@ test("the programs of the tutorial on nodes print what it shows", async () => {
   const second = overNats("main.ts");
   await printed(second, second.expected);
   await finished(overNats("plan.ts"));
-  await printed(second, `${second.expected}beta []`);
+  await printed(second, "alpha [ 'ETH' ]");
   await stop(second, []);
   expect(remaining).toEqual([]);
 });

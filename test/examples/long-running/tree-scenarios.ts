@@ -169,6 +169,7 @@ export async function marketData(deployment: Deployment): Promise<void> {
   const plan = await deployment.start("plan.js");
   await plan.exited();
   expect(plan.stdout).toBe("97\n");
+  await main.printed("alpha [ 'ETH' ]");
   await nats.crash();
   await main.stop();
 }
