@@ -10,7 +10,9 @@ import { Batch } from "../../base/time/batch.js";
 import type { Clock } from "../../base/time/clock.js";
 import { TimingWheel } from "../../base/time/timing-wheel.js";
 
-const original = Object.getPrototypeOf(scheduler) as typeof scheduler;
+const prototype = Object.getPrototypeOf(scheduler) as object;
+/** Bun's scheduler is a plain object. */
+const original = ("yield" in prototype ? prototype : scheduler) as typeof scheduler;
 
 /** Resolves in the next iteration of the event loop. */
 export function nextTurn(): Promise<void> {
