@@ -49,8 +49,8 @@ const api = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
 await Promise.race([play(root, exchange, api), root.ended]);
 if (stay === true && root.health.live) {
-  using board = dashboard(root, { payloads: true });
-  console.log(`\nTry: curl -X PUT ${api}/alpha/SOL\nDashboard: ${(await board.listen()).url}`);
+  await using board = await dashboard(root, { payloads: true }).listen();
+  console.log(`\nTry: curl -X PUT ${api}/alpha/SOL\nDashboard: ${board.url}`);
   await root.ended;
 }
 await root.stop();

@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { expect, inject, it } from "vitest";
+import { expect, inject, it, onTestFinished } from "vitest";
 import { startNatsServer } from "../support/nats-server.js";
 
 it.each(["memory", "NATS"])(
@@ -23,6 +23,14 @@ it.each(["memory", "NATS"])(
     expect(removed).not.toContain("md.alpha.ETH");
   },
 );
+
+it("with --stay, ends at a signal", async () => {
+  const running = promisify(execFile)(process.execPath, [join(inject("programs"), "examples/feeds/main.js"), "--stay"]);
+  const { child } = running;
+  onTestFinished(() => void child.kill("SIGKILL"));
+  child.stdout?.on("data", (text: string) => text.includes("Dashboard: ") && child.kill("SIGINT"));
+  expect((await running).stdout).toContain("Dashboard: http://127.0.0.1:");
+});
 
 it("the generated test of the venue passes", async () => {
   const file = join(import.meta.dirname, "../../examples/feeds/venue.test.ts");
