@@ -42,6 +42,26 @@ test("the search works in a browser, from files and without a network", async ()
   expect(await page.locator(":target").innerText()).toContain("outboxMax");
 });
 
+test("the search leads to the right page first, even if not every word matches", async () => {
+  await using browser = await startChromium();
+  const page = await browser.newPage({ offline: true });
+  page.setDefaultTimeout(PATIENCE_MS);
+  await page.goto(pathToFileURL(join(folder, "index.html")).href);
+  for (const [query, section] of Object.entries({
+    "send config to children": "supervision.html#send-config",
+    sendParent: "machines.html#fire-and-forget",
+    "child id characters": "supervision.html#characters",
+    "fire and forget": "machines.html#fire-and-forget",
+    "child health to parent": "supervision.html#report-child-health",
+    "how do I retire a bankrupt site": "fleet.html#retire-a-site",
+  })) {
+    await page.locator("#site-search").fill(query);
+    await expect
+      .poll(() => page.locator("#site-results a").first().getAttribute("href"))
+      .toContain(`guides/${section}`);
+  }
+});
+
 test.each(["internals/protocol", "reference/machines", "internals/architecture", "internals/decisions"])(
   "%s is linked from the index, but is in neither the navigation nor the search",
   (name) => {

@@ -2,6 +2,8 @@
 const site = new URL("..", document.currentScript.src);
 const field = document.querySelector("#site-search");
 const results = document.querySelector("#site-results");
+/** Nearly every section has these words, or words that begin with them. */
+const STOP_WORDS = /(?<!\S)(?:a|an|and|can|do|does|for|how|i|in|is|my|of|the|to|what|why)(?!\S)/gi;
 let opening;
 
 function element(tag, properties) {
@@ -29,7 +31,6 @@ async function openIndex() {
       boost: { title: 5 },
       prefix: true,
       fuzzy: 0.1,
-      combineWith: "AND",
       processTerm: (word) => word.toLowerCase(),
     },
   });
@@ -45,8 +46,15 @@ function toLink({ id, title, page, text, terms }) {
   return link;
 }
 
+/** A section need not have every word, but those that have more of them come first. */
+function sectionsFor(index, query) {
+  const words = query.replaceAll(STOP_WORDS, "").trim() || query;
+  return index.search(words).toSorted((a, b) => b.queryTerms.length - a.queryTerms.length);
+}
+
 async function search() {
-  const found = (await (opening ??= openIndex())).search(field.value).slice(0, 20);
+  const index = await (opening ??= openIndex());
+  const found = sectionsFor(index, field.value).slice(0, 20);
   results.replaceChildren(...found.map(toLink));
   if (found.length === 0 && field.value !== "") results.append(element("p", { textContent: "Nothing found." }));
 }
