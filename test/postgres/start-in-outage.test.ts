@@ -1,4 +1,5 @@
 /** The start of a run while the database is down. */
+import pg from "pg";
 import { expect, it } from "vitest";
 import { startApp } from "../../src/app.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
@@ -31,4 +32,26 @@ it("waits for a given timeoutMs, and stores each run once", async () => {
   await postgres.restart(0);
   expect((await patient).map(({ status }) => status)).toEqual(["fulfilled", "fulfilled", "fulfilled"]);
   expect(await workflows.list()).toHaveLength(3);
+});
+
+it("stores no run whose definition is read only after an outage has outlasted its timeoutMs", async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  const storage = postgres.connectionString;
+  const executors = { greet: () => "hello" };
+  await using app = await startApp({ name: "shop", storage, logger: "silent", workflows: { executors } });
+  const { workflows } = app;
+  await workflows.define({ name: "welcome", steps: [{ id: "greet" }] });
+  const admin = new pg.Client(storage);
+  await admin.connect();
+  await using _ = { [Symbol.asyncDispose]: () => admin.end() };
+  const table = "fractal_tree.workflow_definitions";
+  await admin.query(`begin; lock table ${table}`);
+  const late = workflows.start({ name: "welcome" }, { timeoutMs: 4_000 }).catch((error: unknown) => error);
+  // The first read loses its connection, and the second one waits for the lock.
+  const endReader = `select pg_terminate_backend(pid) from pg_locks where relation = '${table}'::regclass and not granted`;
+  await expect.poll(async () => (await admin.query(endReader)).rowCount).toBeGreaterThan(0);
+  expect(await late).toMatchObject({ name: "WaitTimeoutError" });
+  await admin.query("commit");
+  const { id } = await workflows.run({ name: "welcome" });
+  expect(await workflows.list()).toMatchObject([{ id }]);
 });

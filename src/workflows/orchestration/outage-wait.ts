@@ -17,22 +17,30 @@ interface OutagePort {
 /**
  * Repeats the write during an outage, until `timeoutMs` has passed or a signal aborts. Without `timeoutMs` it writes
  * once. The caller's own deadline reports the timeout.
+ *
+ * A repetition may wait for its login until the storage is back. So `write` calls `throwIfGivenUp` after its reads, or it
+ * would start a run whose caller has already got a timeout.
  */
 export async function writeDespiteOutage(
   port: OutagePort,
   { timeoutMs, signal }: WaitOptions,
-  write: () => Promise<void>,
+  write: (throwIfGivenUp?: () => void) => Promise<void>,
 ): Promise<void> {
   if (timeoutMs === undefined) return await write();
   const { clock, signal: closed } = port;
   const endMs = clock.now() + timeoutMs;
+  let latestError: unknown;
+  const throwIfGivenUp = (): void => {
+    if (closed.aborted || signal?.aborted === true || clock.now() > endMs) throw latestError;
+  };
   for (let failures = 1; ; failures++) {
     try {
-      return await write();
+      return await write(failures > 1 ? throwIfGivenUp : undefined);
     } catch (error) {
       if (!isPassing(error, port.hasJoined)) throw error;
+      latestError = error;
       await sleep(clock, pauseAfterMs(failures), closed);
-      if (closed.aborted || signal?.aborted === true || clock.now() > endMs) throw error;
+      throwIfGivenUp();
     }
   }
 }
