@@ -17,7 +17,7 @@ const INITIAL_BYTES = 8_192;
 /** The NATS client reconnects if its pings wait for twice as long. */
 const QUEUE_SECONDS = 5;
 /** For a line that has carried a burst without delay. */
-const GROWTH = 8;
+const BURST_MULTIPLE = 8;
 
 interface Waiter {
   readonly bytes: number;
@@ -93,7 +93,7 @@ export class UploadWindow {
   #grow(burstBytes: number): void {
     // The session does not time a smaller burst.
     if (burstBytes < LIMIT_MIN_BYTES) return;
-    const provenBytes = Math.min(GROWTH * burstBytes, QUEUE_SECONDS * this.#bytesPerSecond()); // UPW1, UPW2
+    const provenBytes = Math.min(BURST_MULTIPLE * burstBytes, QUEUE_SECONDS * this.#bytesPerSecond()); // UPW1, UPW2
     this.#sizeBytes = Math.max(this.#sizeBytes, provenBytes); // UPW3
   }
 }
