@@ -1,5 +1,5 @@
 /** The start of a run while the database is down. */
-import pg from "pg";
+import { Client } from "pg";
 import { expect, it } from "vitest";
 import { startApp } from "../../src/app.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
@@ -41,7 +41,7 @@ it("stores no run whose definition is read only after an outage has outlasted it
   await using app = await startApp({ name: "shop", storage, logger: "silent", workflows: { executors } });
   const { workflows } = app;
   await workflows.define({ name: "welcome", steps: [{ id: "greet" }] });
-  const admin = new pg.Client(storage);
+  const admin = new Client(storage);
   await admin.connect();
   await using _ = { [Symbol.asyncDispose]: () => admin.end() };
   const table = "fractal_tree.workflow_definitions";
