@@ -121,7 +121,8 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
       import { setImmediate, setTimeout } from "node:timers/promises";
       let last = setTimeout(8_000); // the database is busy at first
       let count = 0;
-      const store = async (row) => (count += row.length / 100) % 5 === 0 && setImmediate();
+      // Near the limit of its heap, V8 collects garbage in every event-loop iteration, so the rows take few of them.
+      const store = async (row) => (count += row.length / 100) % 200 === 0 && setImmediate();
       const onLine = (line) => {
         const row = Array(100).fill(line);
         return (last = last.then(() => store(row)));
