@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { builtSources } from "./test/support/built-sources.js";
 import { durationsReporter, LongestFirst } from "./test/support/durations.js";
+import { heldOutputReporter, holdingPool } from "./test/support/held-output.js";
 import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
 import {
   ALL,
@@ -131,10 +132,16 @@ export default defineConfig(({ mode }) => {
       runner: "test/support/skipping-runner.ts",
       setupFiles: SETUP_FILES,
       silent: "passed-only",
+      pool: holdingPool,
       // `.ci/run` adds up the reports of all its runs.
       reporters: report
-        ? ["dot", ["json", { outputFile: `${report}.json` }], durationsReporter(`${report}.durations`)]
-        : ["dot"],
+        ? [
+            heldOutputReporter(),
+            "dot",
+            ["json", { outputFile: `${report}.json` }],
+            durationsReporter(`${report}.durations`),
+          ]
+        : [heldOutputReporter(), "dot"],
       sequence: { sequencer: LongestFirst },
       // Node loads the built package itself, as it does for users: that is faster, too, which long simulations need.
       server: { deps: { external: [/\/dist\/(?:src|machines|modules)\//] } },

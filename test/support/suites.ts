@@ -89,7 +89,7 @@ const WITH_PROCESSES = files([
   "test/app/{children-outage,default-log,folder-restart,singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{gate-summary,pino,required-programs,site}.test.ts",
-  "test/private-names/{nats,pg}.test.ts",
+  "test/private-names/{nats,pg,vitest}.test.ts",
   "test/tree/supervision/{executable,interrupted-waits,orphans,program-*,repeated-signals}.test.ts",
   "test/tree/supervision/separate-*.test.ts",
   "test/operations/telemetry/traces.test.ts",
