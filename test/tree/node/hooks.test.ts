@@ -214,6 +214,7 @@ describe("the time", () => {
     expect(world.nowMs - startedAtMs).toBeGreaterThan(4_000);
     expect(told).toEqual(["database"]);
     expect(signals[0]?.reason).toBeInstanceOf(WaitTimeoutError);
+    expect(String(signals[0]?.reason)).toContain("raise shutdownTimeoutMs");
     expect(lines.filter(({ event }) => event === "user.failed")).toMatchObject([{ what: "the hook cache" }]);
     expect(world.clock.pending).toBe(0);
   });
