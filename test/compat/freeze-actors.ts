@@ -24,6 +24,7 @@
  * With `--marked-values`, it writes checkpoints with `Buffer`s and errors to test/compat/frozen-marked-values/NAME.
  * With `--confined-tasks`, it writes a confined child's backlog to test/compat/frozen-confined-tasks/NAME.
  * With `--links`, it writes linked tasks at a site and at head office to test/compat/frozen-links/NAME.
+ * With `--link-changes`, it writes linked tasks that have moved or were replaced to test/compat/frozen-link-changes/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -46,6 +47,7 @@ import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
 import { QUEUED_RUN_FORMATS } from "./stored-queued-runs.js";
 import { INHERITED_KEY_FORMATS } from "./stored-inherited-keys.js";
 import { KEPT_KEY_FORMATS } from "./stored-kept-keys.js";
+import { LINK_CHANGE_FORMATS } from "./stored-link-changes.js";
 import { LINK_FORMATS } from "./stored-links.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
@@ -77,6 +79,7 @@ const FORMATS = {
   "queued-runs": QUEUED_RUN_FORMATS,
   "inherited-keys": INHERITED_KEY_FORMATS,
   "kept-keys": KEPT_KEY_FORMATS,
+  "link-changes": LINK_CHANGE_FORMATS,
   links: LINK_FORMATS,
   records: RECORD_FORMATS,
   recoveries: RECOVERY_FORMATS,

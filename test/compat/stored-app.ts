@@ -13,7 +13,7 @@ import type { StoredFormat } from "./stored-formats.js";
 /** More than the root keeps in memory on PostgreSQL. */
 const INVOICES = Array.from({ length: 30 }, (_, n) => `invoice-${n}`);
 
-const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
+export const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 
 function declare(api: Release) {
   const invoice = api.task("invoice", api.operation<string, string>());

@@ -22,6 +22,7 @@ import { HISTORY_FORMATS } from "./stored-history.js";
 import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
 import { IGNORED_KEY_FORMATS, INHERITED_KEY_FORMATS } from "./stored-inherited-keys.js";
 import { KEPT_KEY_FORMATS } from "./stored-kept-keys.js";
+import { LINK_CHANGE_FORMATS } from "./stored-link-changes.js";
 import { LINK_FORMATS } from "./stored-links.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
@@ -46,6 +47,7 @@ const FROZEN_ENQUEUES = fileURLToPath(new URL("frozen-enqueues", import.meta.url
 const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
 const FROZEN_HANDOFFS = fileURLToPath(new URL("frozen-handoffs", import.meta.url));
 const FROZEN_IGNORED_EVENTS = fileURLToPath(new URL("frozen-ignored-events", import.meta.url));
+const FROZEN_LINK_CHANGES = fileURLToPath(new URL("frozen-link-changes", import.meta.url));
 const FROZEN_LINKS = fileURLToPath(new URL("frozen-links", import.meta.url));
 const FROZEN_RECORDS = fileURLToPath(new URL("frozen-records", import.meta.url));
 const FROZEN_RECOVERIES = fileURLToPath(new URL("frozen-recoveries", import.meta.url));
@@ -267,6 +269,12 @@ describe.for(Object.entries(WITHDRAWAL_FORMATS))("a withdrawn task and a failed 
 describe.for(Object.entries(LINK_FORMATS))("linked tasks in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_LINKS))("are finished or withdrawn in the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_LINKS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(LINK_CHANGE_FORMATS))("%s linked tasks", ([sample, format]) => {
+  test.for(readdirSync(FROZEN_LINK_CHANGES))("are recognized in the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_LINK_CHANGES, name, `${sample}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 

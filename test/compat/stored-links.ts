@@ -5,7 +5,7 @@ import type { TaskLink } from "../../src/app.js";
 import type { TaskContext, Tasks } from "../../src/services.js";
 import type { Release } from "./entry-points.js";
 import { until, WAIT } from "./expectations.js";
-import { startShop } from "./stored-app.js";
+import { SILENT, startShop } from "./stored-app.js";
 import type { StoredFormat } from "./stored-formats.js";
 
 interface Direction {
@@ -19,22 +19,29 @@ interface Direction {
   readonly site: string | null;
 }
 
-type Job = (directions: readonly Direction[], link: () => TaskLink) => Promise<void>;
+/** `warnings` collects the fields of the warnings that the site logs. */
+export type Job = (
+  directions: readonly [up: Direction, down: Direction],
+  link: () => TaskLink,
+  warnings: readonly object[],
+) => Promise<void>;
 
 const SITE = "hq.s1";
 
-async function withBothEnds(api: Release, folder: string, job: Job): Promise<void> {
+export async function withBothEnds(api: Release, folder: string, job: Job, site = SITE): Promise<void> {
   await using log = api.raftLog({ dir: join(folder, "office") });
   const shared = { transport: api.memoryTransport(), logger: "silent" } as const;
   await using root = api.createNode({ path: "hq", ...shared, ...api.hosting(log) });
   await root.start();
-  await using app = await startShop(api, `file:${join(folder, "site")}`, {});
-  await using node = api.createNode({ path: SITE, ...shared, autonomous: true });
+  const warnings: object[] = [];
+  const logger = { ...SILENT, warn: (fields: object) => void warnings.push(fields) };
+  await using app = await startShop(api, `file:${join(folder, "site")}`, { logger });
+  await using node = api.createNode({ path: site, ...shared, autonomous: true });
   await node.start();
   const [office, shop] = [api.tasks(root), api.tasks(app.node)];
-  const up = { type: "sale", from: shop, to: office, needs: {}, site: SITE };
-  const down = { type: "refund", from: office, to: shop, needs: { site: SITE }, site: null };
-  await job([up, down], () => api.linkTasks(app, node, { up: [up.type], down: [down.type] }));
+  const up = { type: "sale", from: shop, to: office, needs: {}, site };
+  const down = { type: "refund", from: office, to: shop, needs: { site }, site: null };
+  await job([up, down], () => api.linkTasks(app, node, { up: [up.type], down: [down.type] }), warnings);
 }
 
 /** Leaves two waiting copies in each queue. The original of one was cancelled while the link was closed. */
