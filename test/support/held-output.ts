@@ -22,6 +22,7 @@ interface HeldText {
 
 /** Each project loads the configuration again, and with it a copy of this module. An event reaches all copies. */
 const HELD = "test:held-output";
+const events: NodeJS.EventEmitter = process;
 
 class HoldingWorker extends ForksPoolWorker {
   override readonly name = holdingPool.name;
@@ -42,9 +43,9 @@ class HoldingWorker extends ForksPoolWorker {
     return new Writable({
       write: (chunk: Buffer, _encoding, done): void => {
         const text = chunk.toString();
-        const hasReporter = process.listenerCount(HELD) > 0;
+        const hasReporter = events.listenerCount(HELD) > 0;
         if (!hasReporter || ALWAYS_SHOWN.test(text)) process.stderr.write(text);
-        else process.emit(HELD, { files: this.#files, text } satisfies HeldText);
+        else events.emit(HELD, { files: this.#files, text } satisfies HeldText);
         done();
       },
     });
@@ -61,7 +62,7 @@ export const holdingPool: PoolRunnerInitializer = {
 export function heldOutputReporter(): Reporter {
   const held: HeldText[] = [];
   return {
-    onInit: () => void process.on(HELD, (each: HeldText) => held.push(each)),
+    onInit: () => void events.on(HELD, (each: HeldText) => held.push(each)),
     onTestRunEnd(modules, errors): void {
       const failed = new Set(modules.filter((module) => !module.ok()).map(({ moduleId }) => moduleId));
       for (const { files, text } of held.splice(0)) {
