@@ -54,6 +54,7 @@ test("the search leads to the right page first, even if not every word matches",
     "fire and forget": "machines.html#fire-and-forget",
     "child health to parent": "supervision.html#report-child-health",
     "how do I retire a bankrupt site": "fleet.html#retire-a-site",
+    "report health from child to parent": "supervision.html#report-child-health",
   })) {
     await page.locator("#site-search").fill(query);
     await expect

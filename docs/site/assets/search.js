@@ -3,7 +3,10 @@ const site = new URL("..", document.currentScript.src);
 const field = document.querySelector("#site-search");
 const results = document.querySelector("#site-results");
 /** Nearly every section has these words, or words that begin with them. */
-const STOP_WORDS = /(?<!\S)(?:a|an|and|can|do|does|for|how|i|in|is|my|of|the|to|what|why)(?!\S)/gi;
+const STOP_WORDS =
+  /(?<!\S)(?:a|an|and|at|can|do|does|for|from|how|i|in|is|it|my|of|should|the|to|what|when|why|with)(?![^\s?,])/gi;
+/** A search for a pasted page would freeze the tab. */
+const QUERY_LENGTH_MAX = 200;
 let opening;
 
 function element(tag, properties) {
@@ -48,15 +51,17 @@ function toLink({ id, title, page, text, terms }) {
 
 /** A section need not have every word, but those that have more of them come first. */
 function sectionsFor(index, query) {
+  // A query of stop words alone may be an option's name.
   const words = query.replaceAll(STOP_WORDS, "").trim() || query;
   return index.search(words).toSorted((a, b) => b.queryTerms.length - a.queryTerms.length);
 }
 
 async function search() {
   const index = await (opening ??= openIndex());
-  const found = sectionsFor(index, field.value).slice(0, 20);
+  const query = field.value.trim().slice(0, QUERY_LENGTH_MAX);
+  const found = sectionsFor(index, query).slice(0, 20);
   results.replaceChildren(...found.map(toLink));
-  if (found.length === 0 && field.value !== "") results.append(element("p", { textContent: "Nothing found." }));
+  if (found.length === 0 && query !== "") results.append(element("p", { textContent: "Nothing found." }));
 }
 
 function move(event) {
