@@ -92,6 +92,7 @@ const WITH_PROCESSES = files([
   "test/private-names/{nats,pg,vitest}.test.ts",
   "test/tree/supervision/{executable,interrupted-waits,orphans,program-*,repeated-signals}.test.ts",
   "test/tree/supervision/separate-*.test.ts",
+  "test/tree/node/server-handover.test.ts",
   "test/operations/telemetry/traces.test.ts",
   "test/tasks/late-result.test.ts",
   "test/base/time/{batch,long-timers,timing-wheel}.test.ts",

@@ -20,6 +20,9 @@ const FLUSH_MS = 1_000;
 /** The cores of nodes whose live actors close their own sockets during the stop, which must not wait for those. */
 export const socketOwners = new WeakSet<object>();
 
+/** The cores of nodes that a parent has told to stop without supervising them. No supervisor waits for their process. */
+export const dismissedNodes = new WeakSet<object>();
+
 export class ServerCloser {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -67,10 +70,18 @@ export class ServerCloser {
     clearInterval(timer);
   }
 
-  /** Closes the server, and cuts off the connections that remain after a moment. */
-  destroy(): void {
-    const timer = setTimeout(() => this.#closeAll(), FLUSH_MS).unref();
-    void this.close().then(() => clearTimeout(timer));
+  /** Closes the server, and cuts off the connections that remain after `graceMs`. Resolves by then at the latest. */
+  destroy(graceMs = FLUSH_MS): Promise<void> {
+    return new Promise((resolve) => {
+      const cutOff = (): void => {
+        this.#closeAll();
+        resolve();
+      };
+      const timer = setTimeout(cutOff, Math.max(graceMs, FLUSH_MS)).unref();
+      void this.close()
+        .finally(() => clearTimeout(timer))
+        .then(resolve);
+    });
   }
 
   /** A server upgrades connections only if it has a listener for that, so this one must never be the only one. */

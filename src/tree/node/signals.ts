@@ -10,7 +10,7 @@ import { realClock } from "../../base/time/real-clock.js";
 import { coreOf } from "./core/endpoint-core.js";
 import { tolerateInterruptedWaits } from "./interrupted-waits.js";
 import type { Node, StopOptions } from "./node.js";
-import { type HttpServer, ServerCloser, socketOwners } from "./server-closer.js";
+import { dismissedNodes, type HttpServer, ServerCloser, socketOwners } from "./server-closer.js";
 
 /** Such as SIGTERM; a type of our own, since `NodeJS.Signals` is there only with `@types/node`. */
 export type SignalName = `SIG${string}`;
@@ -25,7 +25,8 @@ export interface StopOnSignalsOptions extends Omit<StopOptions, "signal"> {
   readonly before?: () => unknown;
   /**
    * An HTTP or HTTP/2 server that closes before the stop, alongside `before`. Requests in flight are answered; idle
-   * connections and the streams of the dashboard and the gateway end. It also closes if the node ends otherwise.
+   * connections and the streams of the dashboard and the gateway end. It also closes if the node ends otherwise:
+   * within `beforeTimeoutMs` if the parent shuts down a remote child, as in a handover, and else within a second.
    * In a replica with live actors, WebSockets stay open until their actors end. @default none
    */
   readonly server?: HttpServer;
@@ -58,12 +59,14 @@ export function stopOnSignals(
   options: StopOnSignalsOptions = {},
 ): () => void {
   withMethods("node", node, ["stop"]);
-  const { signals, closer, before, stop } = resolve(node, options);
+  const { signals, closer, before, beforeTimeoutMs, stop } = resolve(node, options);
+  let hasEnded = false;
   const off = (): void => forget.forEach((each) => each());
   const leave = async (signal: NodeJS.Signals): Promise<void> => {
     // A wrapper may pass on a terminal's SIGINT as SIGTERM.
     for (const each of signals) ignoreRepeats(each);
     off();
+    if (hasEnded) return;
     tolerateInterruptedWaits(node.ended);
     announceSignal(node);
     try {
@@ -76,9 +79,14 @@ export function stopOnSignals(
   const forget = signals.map((signal) => signalListeners.once(signal, () => void leave(signal)));
   const stopTracking = closer?.track();
   let isUndone = false;
-  const finish = (): void => {
+  const finish = async (): Promise<void> => {
+    hasEnded = true;
+    if (isUndone || closer === undefined) return off();
+    const core = coreOf(nodeOf(node));
+    // A deploy signals the old process soon after the handover, so listen until the requests are answered.
+    if (core !== undefined && dismissedNodes.has(core)) await closer.destroy(beforeTimeoutMs);
+    else void closer.destroy();
     off();
-    if (!isUndone) closer?.destroy();
   };
   void node.ended.then(finish);
   return () => {
@@ -115,6 +123,7 @@ function resolve(
   readonly signals: readonly NodeJS.Signals[];
   readonly closer: ServerCloser | undefined;
   readonly before: () => unknown;
+  readonly beforeTimeoutMs: number | undefined;
   readonly stop: StopOptions;
 } {
   known("options", record("options", options), OPTIONS);
@@ -132,7 +141,7 @@ function resolve(
   if (stop.reason !== undefined && typeof stop.reason !== "string") {
     throw new InvalidOptionError("reason", stop.reason, "a text");
   }
-  return { signals, closer, before, stop };
+  return { signals, closer, before, beforeTimeoutMs, stop };
 }
 
 /** Those that no process can handle. */
