@@ -55,3 +55,19 @@ it("stores no run whose definition is read only after an outage has outlasted it
   const { id } = await workflows.run({ name: "welcome" });
   expect(await workflows.list()).toMatchObject([{ id }]);
 });
+
+it("reports a timeout also if it falls on the end of a pause between two attempts", async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  const storage = postgres.connectionString;
+  const executors = { greet: () => "hello" };
+  await using app = await startApp({ name: "shop", storage, logger: "silent", workflows: { executors } });
+  await app.workflows.define({ name: "welcome", steps: [{ id: "greet" }] });
+  await postgres.crash();
+  // Timers of this length fire up to 160 ms late, and the range covers several pauses.
+  const timeoutsMs = Array.from({ length: 300 }, (_, index) => 5_200 + 10 * index);
+  const start = (timeoutMs: number) =>
+    app.workflows.start({ name: "welcome" }, { timeoutMs }).catch(({ name }: Error) => name);
+  const outcomes = new Set(await Promise.all(timeoutsMs.map(start)));
+  await postgres.restart(0);
+  expect([...outcomes]).toEqual(["WaitTimeoutError"]);
+});

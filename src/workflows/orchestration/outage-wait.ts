@@ -1,11 +1,14 @@
 /** Lets the creation of a run wait for its storage. The run's id makes it safe to repeat. */
 import type { WaitOptions } from "../../base/async/deadline.js";
 import { sleep } from "../../base/async/sleep.js";
-import { FractalTreeError, StateManagerError } from "../../base/errors.js";
+import { FractalTreeError, StateManagerError, WaitTimeoutError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import { isFailedLogin, isOutage } from "../../base/postgres/errors.js";
 import type { Clock } from "../../base/time/clock.js";
 import { pauseAfterMs } from "../execution/waiting.js";
+
+/** Explains the timeout of a write. */
+export const UNCONFIRMED = "the workflow state has not answered; it may still be written";
 
 interface OutagePort {
   readonly clock: Clock;
@@ -16,7 +19,7 @@ interface OutagePort {
 
 /**
  * Repeats the write during an outage, until `timeoutMs` has passed or a signal aborts. Without `timeoutMs` it writes
- * once. The caller's own deadline reports the timeout.
+ * once. The caller's own deadline ends the wait during a write or a pause.
  *
  * A repetition may wait for its login until the storage is back. So `write` calls `throwIfGivenUp` after its reads, or it
  * would start a run whose caller has already got a timeout.
@@ -31,7 +34,9 @@ export async function writeDespiteOutage(
   const endMs = clock.now() + timeoutMs;
   let latestError: unknown;
   const throwIfGivenUp = (): void => {
-    if (closed.aborted || signal?.aborted === true || clock.now() > endMs) throw latestError;
+    if (closed.aborted || signal?.aborted === true) throw latestError;
+    // The timer of the caller's deadline can be late, so this check may come first.
+    if (clock.now() > endMs) throw new WaitTimeoutError("the new run to be written", timeoutMs, UNCONFIRMED);
   };
   for (let failures = 1; ; failures++) {
     try {
