@@ -140,6 +140,13 @@ describe("results", () => {
     }
   });
 
+  it("in the repository are all from one kind of processor", async () => {
+    const results = await readResults(NAMES, BENCHMARKS);
+    const runs = results.flatMap((each) => [each, ...(each.earlier ?? [])]);
+    const processors = new Set(runs.map(({ environment }) => environment.machine.split(",")[0]));
+    expect([...processors], "measure the other benchmarks again, or delete their results").toHaveLength(1);
+  });
+
   it("in the repository are not written by hand", async () => {
     const report = await readFile(new URL(PAGE, BENCHMARKS), "utf8");
     const results = await readResults(NAMES, BENCHMARKS);
