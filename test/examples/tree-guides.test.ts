@@ -24,11 +24,6 @@ function filesOf(page: string): string {
   return folder;
 }
 
-/** The runner prints the console only of a test that has failed. */
-function showOnFailure(...outputs: readonly NodeJS.ReadableStream[]): void {
-  for (const output of outputs) output.on("data", (text: Buffer) => console.error(String(text)));
-}
-
 test("a service's machine follows its node", async () => {
   const args = ["--import", "tsx", "checkout.mts"];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/machines.md") });
@@ -54,8 +49,7 @@ test("a site sells before NATS is up, head office books that sale, and the site 
   const env = { ...process.env, NATS_URL: `127.0.0.1:${port}` };
   let output = "";
   const start = (file: string): void => {
-    const child = spawn(process.execPath, ["--import", "tsx", file], { cwd, env });
-    showOnFailure(child.stderr);
+    const child = spawn(process.execPath, ["--import", "tsx", file], { cwd, env, stdio: ["pipe", "pipe", "inherit"] });
     onTestFinished(() => signalChild(child, "SIGKILL", true));
     child.stdout.on("data", (text: Buffer) => (output += text.toString()));
   };
@@ -77,8 +71,11 @@ test(
     const start = async (file: string) => {
       const port = await freePort();
       const env = { ...process.env, NATS_URL: server.url, PORT: String(port), HOST: "127.0.0.1" };
-      const child = spawn(process.execPath, ["--import", "tsx", file], { cwd, env });
-      showOnFailure(child.stdout, child.stderr);
+      const child = spawn(process.execPath, ["--import", "tsx", file], {
+        cwd,
+        env,
+        stdio: ["pipe", "inherit", "inherit"],
+      });
       onTestFinished(() => void child.kill("SIGKILL"));
       const exited = once(child, "exit");
       const get = async (path: string): Promise<string> => {
