@@ -56,6 +56,23 @@ it("stores no run whose definition is read only after an outage has outlasted it
   expect(await workflows.list()).toMatchObject([{ id }]);
 });
 
+it("still starts a run whose first read is slower than its timeoutMs", async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  const storage = postgres.connectionString;
+  const executors = { greet: () => "hello" };
+  await using app = await startApp({ name: "shop", storage, logger: "silent", workflows: { executors } });
+  const { workflows } = app;
+  await workflows.define({ name: "welcome", steps: [{ id: "greet" }] });
+  const admin = new Client(storage);
+  await admin.connect();
+  await using _ = { [Symbol.asyncDispose]: () => admin.end() };
+  await admin.query("begin; lock table fractal_tree.workflow_definitions");
+  const impatient = workflows.run({ name: "welcome" }, { id: "slow", timeoutMs: 1 });
+  await expect(impatient).rejects.toThrow("may still be written");
+  await admin.query("commit");
+  await expect.poll(() => workflows.list()).toMatchObject([{ id: "slow", status: "completed" }]);
+});
+
 it("reports a timeout also if it falls on the end of a pause between two attempts", async () => {
   await using postgres = await startPostgres(await findPostgres());
   const storage = postgres.connectionString;

@@ -1,14 +1,11 @@
 /** Lets the creation of a run wait for its storage. The run's id makes it safe to repeat. */
-import type { WaitOptions } from "../../base/async/deadline.js";
+import type { Deadline } from "../../base/async/deadline.js";
 import { sleep } from "../../base/async/sleep.js";
-import { FractalTreeError, StateManagerError, WaitTimeoutError } from "../../base/errors.js";
+import { FractalTreeError, StateManagerError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import { isFailedLogin, isOutage } from "../../base/postgres/errors.js";
 import type { Clock } from "../../base/time/clock.js";
 import { pauseAfterMs } from "../execution/waiting.js";
-
-/** Explains the timeout of a write. */
-export const UNCONFIRMED = "the workflow state has not answered; it may still be written";
 
 interface OutagePort {
   readonly clock: Clock;
@@ -18,25 +15,21 @@ interface OutagePort {
 }
 
 /**
- * Repeats the write during an outage, until `timeoutMs` has passed or a signal aborts. Without `timeoutMs` it writes
- * once. The caller's own deadline ends the wait during a write or a pause.
+ * Repeats the write during an outage, until the caller's deadline is over. Without a deadline it writes once.
  *
- * A repetition may wait for its login until the storage is back. So `write` calls `throwIfGivenUp` after its reads, or it
- * would start a run whose caller has already got a timeout.
+ * A deadline ends the wait, not the first attempt: a caller with a short timeout still gets its run. A repetition may wait
+ * for its login until the storage is back, so `write` calls `throwIfGivenUp` after its reads.
  */
 export async function writeDespiteOutage(
   port: OutagePort,
-  { timeoutMs, signal }: WaitOptions,
+  deadline: Deadline | undefined,
   write: (throwIfGivenUp?: () => void) => Promise<void>,
 ): Promise<void> {
-  if (timeoutMs === undefined) return await write();
+  if (deadline === undefined) return await write();
   const { clock, signal: closed } = port;
-  const endMs = clock.now() + timeoutMs;
   let latestError: unknown;
   const throwIfGivenUp = (): void => {
-    if (closed.aborted || signal?.aborted === true) throw latestError;
-    // The timer of the caller's deadline can be late, so this check may come first.
-    if (clock.now() > endMs) throw new WaitTimeoutError("the new run to be written", timeoutMs, UNCONFIRMED);
+    if (closed.aborted || deadline.isOver) throw latestError;
   };
   for (let failures = 1; ; failures++) {
     try {
