@@ -16,5 +16,6 @@ it("keeps the majority serving while the root's zone is cut off", async () => {
   const judgement = judge(readJournals<AppEvent>(folder));
   expect(isClean(judgement), `${toText(judgement)}\nThe journals are in ${folder}`).toBe(true);
   expect(judgement.verdicts[14]?.exercised["the majority during cutZone"]).toBe(2);
+  expect(judgement.verdicts[5]?.exercised["a post and a deadline"]).toBeGreaterThan(0);
   await rm(folder, { recursive: true });
 });

@@ -19,9 +19,12 @@ type OnHosts = Target & { readonly network: Network };
 export function networkFaultsOf(target: OnHosts): Faults {
   const { plan, fleet, network } = target;
   const { hosts, cluster } = network;
-  const isolate = (victim: Victim, drop: (host: string) => void): Promise<void> => {
-    const { host } = fleet.locate(victim);
-    return hold(target, [host], () => drop(host));
+  const isolate = async (victim: Victim, drop: (host: string) => void): Promise<void> => {
+    const { id, host } = fleet.locate(victim);
+    const payer = fleet.placements.find((each) => each.id !== id) as Placement;
+    // Only PostgreSQL has posts in transactions.
+    if (plan.storage === "postgres") await fleet.ask(payer.id, "payDuringCut");
+    await hold(target, [host], () => drop(host));
   };
   const split = async (sideOf: (host: string) => string[], among: readonly string[]): Promise<void> => {
     await returnToZones(target);

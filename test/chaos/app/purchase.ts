@@ -37,7 +37,11 @@ interface Context {
   readonly steppedMs: number;
 }
 
-type Event = { type: "begin"; visit: Visit } | { type: "paid"; visit: string } | { type: "leave" } | { type: "finish" };
+export type Event =
+  | { type: "begin"; visit: Visit }
+  | { type: "paid"; visit: string }
+  | { type: "leave" }
+  | { type: "finish" };
 
 export type Purchase = ReturnType<typeof purchaseKind>;
 

@@ -13,7 +13,7 @@ import { beat, probe, startLoad } from "./load.js";
 import { lookAtSettings, operate } from "./operator.js";
 import type { AppPlan, Release } from "./plan.js";
 import { Pod } from "./pod.js";
-import { startPurchaseLoad } from "./purchase-load.js";
+import { payDuringCut, startPurchaseLoad } from "./purchase-load.js";
 import { purchaseKind } from "./purchase.js";
 import type { Action, AppEvent } from "./records.js";
 import { startRoomLoad } from "./room-load.js";
@@ -97,6 +97,7 @@ const COMMANDS = {
     if (plan.isCloud === true) startCloudLoad(caller, id);
     void caller.every(LOOK_MS, () => lookAtSettings(caller));
   },
+  payDuringCut: () => payDuringCut(caller),
   stopLoad: () => caller.stop(),
   probe: async () => {
     await probe(caller);
