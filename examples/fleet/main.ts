@@ -29,8 +29,9 @@ const interruptions = (["SIGINT", "SIGTERM", "SIGHUP"] as const).map(async (sign
 const folder = mkdtempSync(join(tmpdir(), "fractal-tree-fleet-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 try {
-  await Promise.race([play(folder), ...interruptions]);
-} finally {
-  await killAll();
+  await Promise.race([play(folder), ...interruptions]).finally(killAll);
+} catch (error) {
+  // Ctrl-C also ends the sites, so the story can fail before this process has handled the signal.
+  if (process.exitCode === undefined) throw error;
 }
 process.exit();

@@ -23,10 +23,13 @@ beforeEach(() => {
 });
 
 /** Starts the example in a process group of its own, as a terminal does. */
-function start(natsServer: string) {
+function start(natsServer: string, flags: readonly string[] = []) {
   needsPosix("signals");
   const env = { ...process.env, TMPDIR: folder, NATS_SERVER: natsServer };
-  const child = spawn(process.execPath, [join(inject("programs"), "examples/fleet/main.js")], { env, detached: true });
+  const child = spawn(process.execPath, [...flags, join(inject("programs"), "examples/fleet/main.js")], {
+    env,
+    detached: true,
+  });
   onTestFinished(() => void child.kill());
   const pid = Number(child.pid);
   let output = "";
@@ -76,6 +79,12 @@ describe("the command", () => {
     await example.printed("loses its line");
     process.kill(-example.pid, "SIGINT");
     expect((await example.ended()).code).toBe(130);
+  });
+
+  test("reports no error if Ctrl-C ends a site just before the story calls it", async () => {
+    const preload = join(inject("programs"), "test/examples/fleet-interrupt.js");
+    const { code, output } = await start(await findNatsServer(), ["--import", preload]).ended();
+    expect(code, output).toBe(130);
   });
 
   test("leaves nothing behind at a SIGTERM during its start", async () => {
