@@ -30,6 +30,19 @@ it("excuses a replaced root in no other example", () => {
   expect(unexpectedStderr("stock", REPLACED)).toBe(REPLACED);
 });
 
+const OFFLINE =
+  "(node:7) [parent.missing] FractalTreeWarning: hq.village runs autonomously until it can join: its parent hq has never answered\n";
+
+it("excuses a missing parent for the site that the fleet example boots offline", () => {
+  expect(unexpectedStderr("fleet/main", OFFLINE)).toBe("");
+});
+
+it("excuses a missing parent for no other site or example", () => {
+  const harbour = OFFLINE.replace("village", "harbour");
+  expect(unexpectedStderr("fleet/main", harbour)).toBe(harbour);
+  expect(unexpectedStderr("stock", OFFLINE)).toBe(OFFLINE);
+});
+
 const warning = (fields: object) => Object.assign(new Error("text"), { name: "FractalTreeWarning" }, fields);
 
 it("excuses the log events of a node without a logger", () => {

@@ -7,6 +7,8 @@ const FAILURE =
 /** The programs that provoke one warning on purpose, with its event and text. */
 const PROVOKED: Readonly<Record<string, readonly [event: string, text: RegExp]>> = {
   "demo/main": ["supervision.restarting", /^child orders restarting: SIGKILL$/],
+  // The village boots while its line is cut. On a busy machine, the warning comes before the repair.
+  "fleet/main": ["parent.missing", /^hq\.village runs autonomously until it can join: /],
   "model-based-test": ["node.failed", /^node failed: drill$/],
   // In release 13405a03, it closes the transport without stopping its root.
   "order-service/service": ["transport.closed", /^the transport was closed under a running node; stop nodes first$/],
