@@ -31,16 +31,17 @@ it("excuses a replaced root in no other example", () => {
 });
 
 const OFFLINE =
+  "(node:6) [child.lost] FractalTreeWarning: hq.village is gone without an orderly stop\n" +
   "(node:7) [parent.missing] FractalTreeWarning: hq.village runs autonomously until it can join: its parent hq has never answered\n";
 
-it("excuses a missing parent for the site that the fleet example boots offline", () => {
+it("excuses the outage of the site that the fleet example kills and boots offline", () => {
   expect(unexpectedStderr("fleet/main", OFFLINE)).toBe("");
 });
 
-it("excuses a missing parent for no other site or example", () => {
-  const harbour = OFFLINE.replace("village", "harbour");
+it("excuses the outage of no other site, and in no healthy example", () => {
+  const harbour = OFFLINE.replaceAll("village", "harbour");
   expect(unexpectedStderr("fleet/main", harbour)).toBe(harbour);
-  expect(unexpectedStderr("stock", OFFLINE)).toBe(OFFLINE);
+  expect(unexpectedStderr("rolling-deploy", OFFLINE)).toBe(OFFLINE);
 });
 
 const warning = (fields: object) => Object.assign(new Error("text"), { name: "FractalTreeWarning" }, fields);

@@ -4,17 +4,20 @@ const CAUSING_FAILURES = /^(?:supervised-.*|stock|singleton|workflow-patterns)$/
 const FAILURE =
   /^\(node:\d+\) \[(?:(?:node|step)\.failed|child\.(?:crashed|lost)|supervision\.restarting)] FractalTreeWarning: .*\n(?:\w*Error: .*\n(?: .*\n)*)?/gm;
 
-/** The programs that provoke one warning on purpose, with its event and text. */
-const PROVOKED: Readonly<Record<string, readonly [event: string, text: RegExp]>> = {
-  "demo/main": ["supervision.restarting", /^child orders restarting: SIGKILL$/],
-  // The village boots while its line is cut. On a busy machine, the warning comes before the repair.
-  "fleet/main": ["parent.missing", /^hq\.village runs autonomously until it can join: /],
-  "model-based-test": ["node.failed", /^node failed: drill$/],
+/** The programs that provoke warnings on purpose, with the text for each event. */
+const PROVOKED: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
+  "demo/main": { "supervision.restarting": /^child orders restarting: SIGKILL$/ },
+  // The village is killed and boots while its line is cut. On a busy machine, these come before the repair.
+  "fleet/main": {
+    "child.lost": /^hq\.village is gone without an orderly stop$/,
+    "parent.missing": /^hq\.village runs autonomously until it can join: /,
+  },
+  "model-based-test": { "node.failed": /^node failed: drill$/ },
   // In release 13405a03, it closes the transport without stopping its root.
-  "order-service/service": ["transport.closed", /^the transport was closed under a running node; stop nodes first$/],
-  "repository-review --processes": ["supervision.restarting", /^child \w+ restarting: SIGKILL$/],
-  singleton: ["app.rootReplaced", /^this replica has replaced the root on /],
-  supervisor: ["supervision.restarting", /^child orders restarting: exit code 1$/],
+  "order-service/service": { "transport.closed": /^the transport was closed under a running node; stop nodes first$/ },
+  "repository-review --processes": { "supervision.restarting": /^child \w+ restarting: SIGKILL$/ },
+  singleton: { "app.rootReplaced": /^this replica has replaced the root on / },
+  supervisor: { "supervision.restarting": /^child orders restarting: exit code 1$/ },
 };
 
 const WARNING =
@@ -27,8 +30,6 @@ export function unexpectedStderr(example: string, stderr: string): string {
   const provoked = PROVOKED[example];
   if (provoked === undefined) return rest;
   return rest
-    .replaceAll(WARNING, (line, event: string, text: string) =>
-      event === provoked[0] && provoked[1].test(text) ? "" : line,
-    )
+    .replaceAll(WARNING, (line, event: string, text: string) => (provoked[event]?.test(text) === true ? "" : line))
     .replaceAll(NODES_HINT, "");
 }
