@@ -4,27 +4,29 @@ import { expect, it } from "vitest";
 import { startApp } from "../../src/app.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
+const STEPS = [{ id: "greet" }];
+
+/** An application that has defined the workflow "welcome". */
+async function startShop(storage: string) {
+  const executors = { greet: () => "hello" };
+  const app = await startApp({ name: "shop", storage, logger: "silent", workflows: { executors } });
+  await app.workflows.define({ name: "welcome", steps: STEPS });
+  return app;
+}
+
 it("waits for a given timeoutMs, and stores each run once", async () => {
   await using postgres = await startPostgres(await findPostgres());
-  const executors = { greet: () => "hello" };
-  await using app = await startApp({
-    name: "shop",
-    storage: postgres.connectionString,
-    logger: "silent",
-    workflows: { executors },
-  });
+  await using app = await startShop(postgres.connectionString);
   const { workflows } = app;
-  const steps = [{ id: "greet" }];
-  await workflows.define({ name: "welcome", steps });
   await postgres.crash();
   const wait = { timeoutMs: 600_000 };
   const patient = Promise.allSettled([
-    workflows.start(steps, wait),
+    workflows.start(STEPS, wait),
     workflows.start({ name: "welcome" }, wait),
-    workflows.run(steps, wait),
+    workflows.run(STEPS, wait),
   ]);
   await Promise.all([
-    expect(workflows.start(steps)).rejects.toMatchObject({ name: "StateManagerError" }),
+    expect(workflows.start(STEPS)).rejects.toMatchObject({ name: "StateManagerError" }),
     expect(workflows.start({ name: "welcome" }, { timeoutMs: 7_000 })).rejects.toMatchObject({
       name: "WaitTimeoutError",
     }),
@@ -36,12 +38,9 @@ it("waits for a given timeoutMs, and stores each run once", async () => {
 
 it("stores no run whose definition is read only after an outage has outlasted its timeoutMs", async () => {
   await using postgres = await startPostgres(await findPostgres());
-  const storage = postgres.connectionString;
-  const executors = { greet: () => "hello" };
-  await using app = await startApp({ name: "shop", storage, logger: "silent", workflows: { executors } });
+  await using app = await startShop(postgres.connectionString);
   const { workflows } = app;
-  await workflows.define({ name: "welcome", steps: [{ id: "greet" }] });
-  const admin = new Client(storage);
+  const admin = new Client(postgres.connectionString);
   await admin.connect();
   await using _ = { [Symbol.asyncDispose]: () => admin.end() };
   const table = "fractal_tree.workflow_definitions";
@@ -58,12 +57,9 @@ it("stores no run whose definition is read only after an outage has outlasted it
 
 it("still starts a run whose first read is slower than its timeoutMs", async () => {
   await using postgres = await startPostgres(await findPostgres());
-  const storage = postgres.connectionString;
-  const executors = { greet: () => "hello" };
-  await using app = await startApp({ name: "shop", storage, logger: "silent", workflows: { executors } });
+  await using app = await startShop(postgres.connectionString);
   const { workflows } = app;
-  await workflows.define({ name: "welcome", steps: [{ id: "greet" }] });
-  const admin = new Client(storage);
+  const admin = new Client(postgres.connectionString);
   await admin.connect();
   await using _ = { [Symbol.asyncDispose]: () => admin.end() };
   await admin.query("begin; lock table fractal_tree.workflow_definitions");
@@ -75,10 +71,7 @@ it("still starts a run whose first read is slower than its timeoutMs", async () 
 
 it("reports a timeout also if it falls on the end of a pause between two attempts", async () => {
   await using postgres = await startPostgres(await findPostgres());
-  const storage = postgres.connectionString;
-  const executors = { greet: () => "hello" };
-  await using app = await startApp({ name: "shop", storage, logger: "silent", workflows: { executors } });
-  await app.workflows.define({ name: "welcome", steps: [{ id: "greet" }] });
+  await using app = await startShop(postgres.connectionString);
   await postgres.crash();
   // Timers of this length fire up to 160 ms late, and the range covers several pauses.
   const timeoutsMs = Array.from({ length: 300 }, (_, index) => 5_200 + 10 * index);
