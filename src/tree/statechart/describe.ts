@@ -88,13 +88,23 @@ function describeState(node: AnyStateNode): StateDescription {
     key: node.key,
     parent: parent === undefined ? null : statePath(parent.path),
     type: node.type,
-    isInitial: parent?.type === "compound" && parent.initial.target.includes(node),
+    isInitial: parent?.type === "compound" && initialOf(parent).key === node.key,
     description: node.description ?? "",
     tags: [...node.tags],
     entry: actionNames(node.entry),
     exit: actionNames(node.exit),
     invokes: node.invoke.map(({ src }) => sourceName(src)),
   };
+}
+
+/**
+ * Reads a state's `initial` from its configuration. XState's own `node.initial` throws if it names no state, although such
+ * a machine runs until it enters that state.
+ */
+export function initialOf(node: AnyStateNode): { readonly key: unknown; readonly actions: readonly unknown[] } {
+  const initial: unknown = node.config.initial;
+  if (typeof initial === "string") return { key: initial, actions: [] };
+  return { key: propertyOf(initial, "target"), actions: [propertyOf(initial, "actions") ?? []].flat() };
 }
 
 /** A state's own transitions, in the order of the chart. */
