@@ -38,11 +38,23 @@ export function plainCopyOf(value: object, copyPart: (part: unknown) => unknown)
     for (const key of Object.keys(copy)) copy[key] = copyPart(copy[key]);
     return copy;
   }
-  if (!isError(value)) return value;
-  const code = propertyOf(value, "code");
+  return isError(value) ? fieldsOf(value) : value;
+}
+
+/** Returns a copy in which each error is `{ name, message, code }`. Actors and other class instances stay as they are. */
+export function withPlainErrors(root: unknown): unknown {
+  return copyWith(root, (value, copyPart) => {
+    // Some libraries' errors only inherit from Error.
+    if (value instanceof Error) return fieldsOf(value);
+    return isActorRef(value) ? value : plainCopyOf(value, copyPart);
+  });
+}
+
+function fieldsOf(error: Error): object {
+  const code = propertyOf(error, "code");
   return {
-    name: value.name,
-    message: value.message,
+    name: error.name,
+    message: error.message,
     ...((typeof code === "string" || Number.isFinite(code)) && { code }),
   };
 }
