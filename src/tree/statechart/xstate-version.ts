@@ -1,26 +1,35 @@
 /**
  * Rejects machines of an XState that this package cannot run. A machine does not say which XState made it, so its class
- * is tested for what the runtime needs: it must hand each action to the actor's `actionExecutor` instead of running it.
+ * is tested once, together with the installed XState, for the private names that the runtime uses.
  */
-import type { AnyActorScope, AnyStateMachine, AnyStateNode } from "xstate";
+import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { isMachine } from "./describe.js";
+import { missingPrivateName } from "./private-names.js";
 
 /** The range of the `xstate` dependency in package.json. */
 const RANGE = "^5.19.0";
+/** The `xstate` of package-lock.json, with which the tests run. */
+const NEWEST_TESTED = "5.33.3";
 const RULE = `a machine of XState 5.19 or a later 5.x (xstate@${RANGE})`;
+const REMEDY = `install a version from 5.19.0 to ${NEWEST_TESTED}`;
 
 type MachineClass = new (config: object) => AnyStateMachine;
 
-const verdicts = new WeakMap<object, boolean>();
+/** What each class of machines lacks, or null. */
+const verdicts = new WeakMap<object, string | null>();
 
 /** Checks the machine, and the child machines that it names or invokes. @throws InvalidOptionError */
 export function assertSupportedMachine(option: string, machine: unknown): asserts machine is AnyStateMachine {
   if (!isMachine(machine)) throw new InvalidOptionError(option, machine, RULE, mistakeIn(machine));
   const names = new Map([[machine, "it"]]);
   for (const [each, name] of names) {
-    if (!isSupported(each)) throw new InvalidOptionError(option, machine, RULE, `but another XState made ${name}`);
+    const missing = missingFrom(each);
+    if (missing !== null) {
+      const problem = `but another XState made ${name}, or is installed, and lacks ${missing}; ${REMEDY}`;
+      throw new InvalidOptionError(option, machine, RULE, problem);
+    }
     for (const [source, logic] of childLogicOf(each)) {
       if (isMachine(logic) && !names.has(logic)) names.set(logic, `its child machine ${source}`);
     }
@@ -49,11 +58,12 @@ function invokedLogicOf(node: AnyStateNode): [string, unknown][] {
   return [...own, ...Object.values<AnyStateNode>(node.states).flatMap(invokedLogicOf)];
 }
 
-function isSupported(machine: AnyStateMachine): boolean {
-  if (typeof propertyOf(machine.implementations, "actors") !== "object") return false;
-  const base = baseClassOf(machine.root.machine);
-  if (!verdicts.has(base)) verdicts.set(base, handsOverActions(base));
-  return verdicts.get(base) === true;
+function missingFrom(machine: AnyStateMachine): string | null {
+  if (typeof propertyOf(machine.implementations, "actors") !== "object") return "implementations.actors";
+  const Machine = baseClassOf(machine.root.machine);
+  const createMachine = (config: object): AnyStateMachine => new Machine(config);
+  if (!verdicts.has(Machine)) verdicts.set(Machine, missingPrivateName(createMachine));
+  return verdicts.get(Machine) ?? null;
 }
 
 /** Finds XState's own class, since a user's subclass may take other arguments. */
@@ -62,20 +72,4 @@ function baseClassOf(instance: object): MachineClass {
   return Object.hasOwn(prototype, "getStateNodeById") || Object.getPrototypeOf(prototype) === null
     ? (prototype.constructor as MachineClass)
     : baseClassOf(prototype);
-}
-
-function handsOverActions(Machine: MachineClass): boolean {
-  const types: string[] = [];
-  const scope = {
-    self: {},
-    system: { _sendInspectionEvent: () => {} },
-    defer: () => {},
-    actionExecutor: ({ type }: { readonly type: string }) => types.push(type),
-  };
-  try {
-    new Machine({ entry: "probe" }).getInitialSnapshot(scope as unknown as AnyActorScope, undefined);
-  } catch {
-    return false;
-  }
-  return types.includes("probe");
 }
