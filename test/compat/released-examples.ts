@@ -16,6 +16,7 @@ type Check = (start: Start) => Promise<void>;
 /** The examples that end by themselves and need no server, with a part of what each prints. */
 const OUTPUTS: Readonly<Record<string, string | RegExp>> = {
   "devices/grid.test": /pass [1-9]/,
+  "feeds/venue.test": /pass 1\n/,
   locks: "100 left after 50 changes at once\nshop.orders has it, shop.returns waits\n",
   "model-based-test": "5 of 5 states reached, no difference",
   pipeline: "attic: cancelled CANCELLED\ndecided by 2 of 3",
@@ -142,6 +143,16 @@ export const EXAMPLES: Readonly<Record<string, Check>> = {
     expect(output).toContain("It has booted offline, and sells at 40");
     expect(output).toContain("Firmware: airport 2.1, harbour 2.1, village 2.1");
     expect(output).toContain("Chargers restarted: 0 of 6");
+  },
+
+  async "feeds/main"(start) {
+    const [added, down, back, killed, removed] = (await start().ended()).trim().split("\n\n");
+    expect(added).toMatch(/md\.beta\.AAPL +SYNCHRONIZED +live/);
+    expect(down).toContain("md.beta: no stream from ws:");
+    expect(back).not.toContain("no stream");
+    expect(killed).toMatch(/md\.beta\.AAPL +SYNCHRONIZED +live/);
+    expect(removed).toContain("md.alpha.BTC");
+    expect(removed).not.toContain("md.alpha.ETH");
   },
 
   async "swarm/main"(start) {

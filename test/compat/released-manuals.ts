@@ -29,6 +29,8 @@ export function readersOf(name: string, blocks: readonly CodeBlock[]): readonly 
   const has = (file: string): boolean => blocks.some((block) => block.file === file);
   const readers: Reader[] = [];
   if (has("one-process.ts")) readers.push(followNodesTutorial);
+  if (name === "docs/nodes-tutorial" && has("venue.ts")) readers.push(superviseVenues);
+  if (name === "docs/guides/from-parts" && has("worker.ts")) readers.push(queueBackgroundJob);
   if (name === "docs/getting-started" && has("server.ts")) readers.push(serveFromFolder);
   if (name === "docs/operations/production" && has("server.ts")) readers.push(answerProbes);
   if (name === "README" && has("main.mts")) readers.push(runReadme);
@@ -84,6 +86,44 @@ async function followNodesTutorial(page: Page): Promise<void> {
   const worker = await serve("worker.ts");
   for (const program of [worker, green, secondRoot]) await program.ended("SIGINT");
   expect(remaining).toEqual([]);
+}
+
+/** The tutorial on nodes since 0.9.0: a venue is killed and comes back, and a client changes the plan over NATS. */
+async function superviseVenues(page: Page): Promise<void> {
+  const inMemory = page.node([QUIET, "main.js"]);
+  const pid = await inMemory.printed(/(?<=beta is process )\d+(?=\n)/);
+  await inMemory.printed(/^CONNECTING\n.*^SYNCHRONIZED\n.*^beta \[ 'BTC' ]/ms);
+  process.kill(Number(pid), "SIGKILL");
+  await inMemory.printed(/^DEGRADED\n.*^beta is process .*^SYNCHRONIZED\n.*^beta \[ 'BTC' ]/ms);
+  for (const link of [/(?<=Dashboard: )\S+/, /(?<=Inspector: )\S+/]) {
+    expect((await fetch(await inMemory.printed(link))).status).toBe(200);
+  }
+  await inMemory.ended("SIGINT");
+
+  await using server = await startNatsServer();
+  const overNats = page.node(["main.js"], { NATS_URL: server.url });
+  await overNats.printed("beta [ 'BTC' ]");
+  expect(await page.node(["plan.js"], { NATS_URL: server.url }).ended()).toBe("97\n");
+  await overNats.printed("alpha [ 'ETH' ]");
+  await overNats.ended("SIGINT");
+}
+
+/** The page gives the client's call only in its prose. */
+async function queueBackgroundJob({ node }: Page): Promise<void> {
+  await using server = await startNatsServer({ jetstream: true });
+  const variables = { NATS_URL: server.url };
+  const client = `import { createClient } from "fractal-tree";
+    import { tasks } from "fractal-tree/services";
+    import { transport } from "./connect.js";
+    const client = createClient({ root: "shop", name: "script", transport });
+    await tasks(client).create({ type: "sendReceipt", input: { order: 1001 } });
+    await client.stop();
+    await transport.close();`;
+  const root = node(["root.js"], variables);
+  const worker = node([QUIET, "worker.js"], variables);
+  await node([QUIET, "--input-type=module", "--eval", client], variables).ended();
+  await worker.printed("sent the receipt for order 1001");
+  for (const program of [worker, root]) await program.ended("SIGINT");
 }
 
 /** The first step of the tutorial. The later ones run the same program on other storages. */
