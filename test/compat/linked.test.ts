@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { startNatsServer } from "../support/nats-server.js";
-import { modulesOf, PREVIOUS } from "./releases.js";
+import { modulesOf } from "./releases.js";
 import { dataFolder } from "./stored-formats.js";
 
 type Role = "office" | "site";
@@ -192,7 +192,7 @@ describe.for([UP, DOWN])("tasks from the $from to the $to", (direction) => {
 
   test.for(["office", "site"] as const)("end after a cancellation while the %s runs 0.8.0", async (role) => {
     const link = await startBusyLink(direction);
-    await link.deploy(role, PREVIOUS, IN_FLIGHT);
+    await link.deploy(role, "cc7d8752", IN_FLIGHT);
     expect(await link.ends[from].ask("cancel", "running")).toBe("done");
     await expect.poll(() => link.stateOfCopy("running")).toBe("UNKNOWN_TASK"); // Released
     await link.expectEachDoneOnce(["waiting"]);

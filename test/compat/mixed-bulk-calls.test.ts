@@ -6,6 +6,8 @@ import { loadRelease, PREVIOUS } from "./releases.js";
 it.for([
   [PREVIOUS, "current"],
   ["current", PREVIOUS],
+  ["cc7d8752", "current"],
+  ["current", "cc7d8752"],
   ["e67a37e7", "current"],
   ["current", "e67a37e7"],
   ["60b15800", "current"],

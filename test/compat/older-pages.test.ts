@@ -17,14 +17,22 @@ const machine = setup({
   states: { idle: { on: { ask: "answering" } }, answering: { invoke: { src: "answer", onDone: "idle" } } },
 });
 
-const PAIRS = [PREVIOUS, "e67a37e7", "60b15800", "d39edd44", "ca6f2a5a", "14d962d3", "ffb50437", "9c5d8c58"].flatMap(
-  (older): [string, string, boolean][] => [
-    [older, "current", false],
-    [older, "current", true],
-    ["current", older, false],
-    ["current", older, true],
-  ],
-);
+const PAIRS = [
+  PREVIOUS,
+  "cc7d8752",
+  "e67a37e7",
+  "60b15800",
+  "d39edd44",
+  "ca6f2a5a",
+  "14d962d3",
+  "ffb50437",
+  "9c5d8c58",
+].flatMap((older): [string, string, boolean][] => [
+  [older, "current", false],
+  [older, "current", true],
+  ["current", older, false],
+  ["current", older, true],
+]);
 
 test.each(PAIRS)(
   "a client of %s works with a gateway of %s (polling: %s)",

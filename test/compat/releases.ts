@@ -13,8 +13,8 @@ import { entryPointsOf, importAll, type Release } from "./entry-points.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** The latest release, 0.8.0. */
-export const PREVIOUS = "cc7d8752";
+/** The latest release, 0.9.0. */
+export const PREVIOUS = "e6e273f1";
 
 /**
  * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it

@@ -35,6 +35,7 @@ async function start(version: Version, options: Omit<NodeOptions, "transport">):
 
 const RELEASES = [
   PREVIOUS,
+  "cc7d8752",
   "e67a37e7",
   "60b15800",
   "d39edd44",
