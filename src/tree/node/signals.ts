@@ -40,6 +40,12 @@ const signalListeners = new SharedListeners<NodeJS.Signals>(new Map(), onceSigna
 /** With the default `shutdownTimeoutMs`, a stop then fits into the 30 seconds that Kubernetes gives a pod. */
 export const BEFORE_TIMEOUT_MS = 10_000;
 
+/** How long a process may take to end by itself, once its node, its requests and `before` have ended. */
+const OWN_EXIT_MS = 5_000;
+
+/** Whether a signal has begun a stop in this process, which then ends only by itself. */
+let hasSignalledRunningNode = false;
+
 const OPTIONS = ["signals", "server", "before", "beforeTimeoutMs", "timeoutMs", "reason"] as const;
 
 /**
@@ -47,6 +53,9 @@ const OPTIONS = ["signals", "server", "before", "beforeTimeoutMs", "timeoutMs", 
  * the transport after `await node.ended`. A further signal within a second is ignored; a later
  * one ends the process at once. If the stop rejects a wait such as `node.until`, and nothing catches that error,
  * the process exits normally within a second after the stop.
+ *
+ * A signal that arrives while `server` answers its last requests after a handover also runs `before`. If the process
+ * still runs five seconds after both have finished, the signal ends it.
  *
  * A signal that arrives before this call, for example during `startApp`, ends the process at once. If your program
  * has its own listener for a signal, a repeat of that signal does not end the process.
@@ -60,13 +69,15 @@ export function stopOnSignals(
 ): () => void {
   withMethods("node", node, ["stop"]);
   const { signals, closer, before, beforeTimeoutMs, stop } = resolve(node, options);
-  let hasEnded = false;
+  /** Null while the node runs. Afterwards, the signals that only this module keeps from ending the process. */
+  let deferred: readonly NodeJS.Signals[] | null = null;
   const off = (): void => forget.forEach((each) => each());
   const leave = async (signal: NodeJS.Signals): Promise<void> => {
     // A wrapper may pass on a terminal's SIGINT as SIGTERM.
     for (const each of signals) ignoreRepeats(each);
     off();
-    if (hasEnded) return;
+    const isDeferred = deferred?.includes(signal) === true;
+    if (deferred === null) hasSignalledRunningNode = true;
     tolerateInterruptedWaits(node.ended);
     announceSignal(node);
     try {
@@ -75,12 +86,15 @@ export function stopOnSignals(
       surface(error, "the option before of stopOnSignals failed");
     }
     await node.stop({ reason: signal, ...stop });
+    if (!isDeferred) return;
+    await finished;
+    setTimeout(() => isUndone || raiseAgain(signal), OWN_EXIT_MS).unref();
   };
   const forget = signals.map((signal) => signalListeners.once(signal, () => void leave(signal)));
   const stopTracking = closer?.track();
   let isUndone = false;
   const finish = async (): Promise<void> => {
-    hasEnded = true;
+    deferred = signals.filter((signal) => process.listenerCount(signal) === 1);
     if (isUndone || closer === undefined) return off();
     const core = coreOf(nodeOf(node));
     // A deploy signals the old process soon after the handover, so listen until the requests are answered.
@@ -88,12 +102,18 @@ export function stopOnSignals(
     else void closer.destroy();
     off();
   };
-  void node.ended.then(finish);
+  const finished = node.ended.then(finish);
   return () => {
     isUndone = true;
     off();
     stopTracking?.();
   };
+}
+
+/** Ends the process as the signal would have, had no request been open after the handover. */
+function raiseAgain(signal: NodeJS.Signals): void {
+  if (hasSignalledRunningNode || process.listenerCount(signal) > 0) return;
+  process.kill(process.pid, signal);
 }
 
 /** Tells a replica, given as an application or as its node, that its process is about to end. */

@@ -4,7 +4,9 @@ import { createServer, get, type IncomingMessage, type RequestListener } from "n
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Node, type NodeFactory, stopOnSignals } from "../../../src/index.js";
+import { needsPosix } from "../../support/needs-posix.js";
 import { SPARE_SIGNAL } from "../../support/platform.js";
+import { runProgram } from "../supervision/processes.js";
 import { World } from "./kit.js";
 
 /** Gives the node a server with one request in flight. The server's timers are fake from then on. */
@@ -61,10 +63,21 @@ test("a supervised child's request does not hold up its supervisor", async () =>
   expect(await answerAfter(1_000)).toBe("cut off");
 });
 
-test("the signal that follows a handover neither ends the process nor calls before", async () => {
+test("the signal that follows a handover calls before, and cuts off no request", async () => {
   const before = vi.fn<() => void>();
   const { answerAfter } = await handOver(before);
   expect(process.emit(SPARE_SIGNAL)).toBe(true);
+  await expect.poll(() => before).toHaveBeenCalledOnce();
   expect(await answerAfter(5_000)).toBe(200);
-  expect(before).not.toHaveBeenCalled();
+});
+
+test.for([
+  { timer: "cleared by before", exit: [0, null] },
+  { timer: "never cleared", exit: [null, "SIGTERM"] },
+  { timer: "cleared late by a listener", exit: [0, null] },
+  { timer: "cleared late by another node", exit: [0, null] },
+])("after a handover and a signal, a process ends whose timer is $timer", async ({ timer, exit }) => {
+  needsPosix("signals");
+  const { child, output } = runProgram("handed-over.mjs", timer);
+  expect([await once(child, "close"), output()]).toEqual([exit, "answered\n"]);
 });
