@@ -42,6 +42,15 @@ export function placeOf(pid: number): ProcessPlace | null {
   }
 }
 
+/** Returns the name of a process's program, without its arguments, or null if the process has ended. */
+export function nameOf(pid: number): string | null {
+  try {
+    return readFileSync(`/proc/${pid}/comm`, "utf8").trimEnd();
+  } catch {
+    return null;
+  }
+}
+
 /** The oldest comes first. */
 export function membersOfGroup(id: number): ProcessPlace[] {
   const members = allPlaces().filter(({ group }) => group === id);

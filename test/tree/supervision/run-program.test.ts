@@ -44,6 +44,65 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     expect(await linesOf("cat", [])).toEqual([]);
   });
 
+  describe("the program gets each chunk as it was given, although its buffer is filled again", () => {
+    const LETTERS = "abcdefgh".split("");
+    const SIZE = 5_000;
+    const squeezed = (input: Required<RunProgramOptions>["input"]) => linesOf("tr", ["-s", "a-z"], { input });
+
+    function* refilled(): Generator<Uint8Array> {
+      const buffer = new Uint8Array(SIZE);
+      for (const letter of LETTERS) yield buffer.fill(letter.charCodeAt(0));
+    }
+
+    async function* refilledLater(): AsyncGenerator<Uint8Array> {
+      yield* refilled();
+    }
+
+    function pushing(): Readable {
+      const chunks = refilled();
+      return new Readable({
+        read() {
+          this.push(chunks.next().value ?? null);
+        },
+      });
+    }
+
+    function pulling(): ReadableStream<Uint8Array> {
+      const chunks = refilled();
+      const pull = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
+        const { done, value } = chunks.next();
+        if (done === true) controller.close();
+        else controller.enqueue(value);
+      };
+      return new ReadableStream({ pull }, { highWaterMark: 0 });
+    }
+
+    test.for([
+      ["an async generator", refilledLater],
+      ["a stream from an async generator", () => Readable.from(refilledLater())],
+      ["a stream from a generator", () => Readable.from(refilled())],
+      ["a stream of bytes", pushing],
+      ["a web stream", pulling],
+    ] as const)("%s", async ([, open]) => {
+      expect(await squeezed(open())).toEqual([LETTERS.join("")]);
+    });
+
+    test("a stream whose writer waits for each write", async () => {
+      const input = new PassThrough();
+      const lines = squeezed(input);
+      for (const chunk of refilled()) await new Promise((resolve) => input.write(chunk, resolve));
+      input.end();
+      expect(await lines).toEqual([LETTERS.join("")]);
+    });
+
+    test("bytes that change after the call", async () => {
+      const input = Buffer.alloc(SIZE, "a");
+      const lines = squeezed(input);
+      input.fill("b");
+      expect(await lines).toEqual(["a"]);
+    });
+  });
+
   test("the input is a pipe or the null device, which a program can open by name", async () => {
     expect(await linesOf("cat", ["/dev/stdin"], { input: "a\nb" })).toEqual(["a", "b"]);
     expect(await linesOf("readlink", ["/proc/self/fd/0"])).toEqual(["/dev/null"]);
@@ -92,7 +151,29 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     const [pid] = await shell("true | sleep 60 & echo $!");
     expect(await isRunning(pid)).toBe(false);
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining("make sh wait for it"), expect.anything());
+    expect(warn).toHaveBeenCalledWith(expect.stringMatching(/\(sleep\).*make sh wait for it/), expect.anything());
+  });
+
+  test("an abort during the wait for a reader rejects, and a warning names the reader", async () => {
+    using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    const stop = new AbortController();
+    // The reader's input ends when the wait begins, because that kills the background job.
+    const script = "exec 3> >(cat; echo waiting; exec sleep 60); sleep 60 &";
+    const run = runProgram("bash", ["-c", script], { signal: stop.signal, onLine: () => stop.abort() });
+    await expect(run).rejects.toMatchObject({ name: "AbortError" });
+    const warning = /^bash has left .* \((?:bash|sleep)\), .* the call was aborted/;
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(warning), expect.anything());
+  });
+
+  test("an abort of a running pipeline gives no warning", async () => {
+    using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    const stop = new AbortController();
+    const run = runProgram("sh", ["-c", "{ echo; sleep 60; } | cat"], {
+      signal: stop.signal,
+      onLine: () => stop.abort(),
+    });
+    await expect(run).rejects.toMatchObject({ name: "AbortError" });
+    expect(warn).not.toHaveBeenCalled();
   });
 
   test.for([
