@@ -14,11 +14,12 @@ import { setImmediate as nextIteration, setTimeout as sleep } from "node:timers/
 const EXIT_WAIT_MS = 1_000;
 
 export class AttachedOutput {
-  readonly stream = new PassThrough();
+  readonly stream: PassThrough;
   readonly #pipe: Socket;
   readonly #copied: Promise<void>;
 
-  constructor(pipe: Socket, child: ChildProcess) {
+  constructor(pipe: Socket, child: ChildProcess, bufferBytes?: number) {
+    this.stream = new PassThrough(bufferBytes === undefined ? {} : { readableHighWaterMark: bufferBytes });
     this.#pipe = pipe;
     // The program's exit reports a broken pipe.
     pipe.on("error", () => {});

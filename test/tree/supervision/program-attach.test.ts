@@ -75,6 +75,25 @@ test.each([
   expect(await output).toBe("text");
 });
 
+test.runIf(process.platform === "linux")("a program can open its input by name, and sees its end", async () => {
+  const { shop, run, clients } = await supervise({}, {}, ["-c", "cat /dev/stdin && echo ended"]);
+  expect(await run("hello")).toBe("hello");
+  await shop.terminateChild("sh");
+  expect(clients[0]?.printed).toEqual(["hello", "ended"]);
+});
+
+test("a client may write a large request before it reads the answer", async () => {
+  const request = "x".repeat(350_000);
+  let answer = "";
+  const attach = async (context: AttachContext) => {
+    await new Promise((resolve) => context.stdin.write(`${request}\n`, resolve));
+    [answer] = (await once(createInterface({ input: context.stdout }), "line")) as [string];
+    return speak(context);
+  };
+  await supervise({ attach }, { restart: "temporary" }, ["-c", "exec cat"]);
+  expect(answer).toHaveLength(request.length);
+});
+
 test("a write to a closed input does not crash the supervisor", async () => {
   const { run } = await supervise({ ready: { output: /deaf/ } }, {}, [
     "-c",
