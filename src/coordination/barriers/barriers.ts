@@ -294,7 +294,7 @@ class OpenBarrier implements Barrier {
     options: ProposeOptions,
   ): Promise<AnswerOf<Type>> {
     if (this.#lease.state === "lost") await this.#renew();
-    return answerOf(await this.#lease.propose({ service: BARRIERS, request }, options)) as AnswerOf<Type>;
+    return answerOf(await this.#lease.proposeInOrder({ service: BARRIERS, request }, options)) as AnswerOf<Type>;
   }
 
   /** Who lost its places takes others, if there are any. */

@@ -5,6 +5,7 @@
  *      it was sent, later proposals wait until the host has answered it and every proposal before it.
  * PO2. The same barrier follows a repeated proposal that changed nothing. The host keeps no outcome for it, so only
  *      `knownBelow` stops a delayed copy from being decided again.
+ * PO3. A _hold_ keeps all later proposals in the queue, in their order. Only those with `passesHolds` are sent meanwhile.
  */
 import type { Settlers } from "../../base/async/settlers.js";
 import type { Clock } from "../../base/time/clock.js";
@@ -37,6 +38,8 @@ export interface ProposeOptions {
   readonly isCommitted?: boolean;
   /** Capacity to reserve for a large answer. @default 0 */
   readonly answerBytes?: number;
+  /** Set it if a hold may be waiting for the answer (PO3). @default false */
+  readonly passesHolds?: boolean;
 }
 
 interface Pending extends Settlers<Outcome> {
@@ -62,6 +65,10 @@ export class Proposals {
   /** Numbers of the unanswered proposals, ascending. */
   readonly #unanswered = new Set<number>();
   readonly #queue = new Registry<Pending, number>();
+  /** Each has the number of the last proposal before it, ascending. */
+  readonly #holds = new Set<{ readonly after: number }>();
+  /** The unanswered proposals with `passesHolds`. */
+  readonly #passing = new Set<Pending>();
   readonly #pacer: OutcomePacer;
   #latest: number;
   /** The `barrier` of proposals that are added from now on. */
@@ -87,7 +94,7 @@ export class Proposals {
   /** Rejects with UnsupportedPayloadError, or with the error that sending this proposal alone causes. */
   add(
     { service, request }: Asked,
-    { until, isCommitted = false, answerBytes = 0 }: ProposeOptions = {},
+    { until, isCommitted = false, answerBytes = 0, passesHolds = false }: ProposeOptions = {},
   ): Promise<Outcome> {
     return new Promise((resolve, reject) => {
       if (!isCommitted) until?.throwIfAborted();
@@ -102,10 +109,26 @@ export class Proposals {
       };
       this.#unanswered.add(this.#latest);
       this.#queue.add(this.#latest, pending);
+      if (passesHolds) this.#passing.add(pending);
       if (until !== undefined)
         pending.unsubscribe = whenAborted(until, () => this.#giveUp(pending, until, isCommitted));
       this.#flushSoon();
     });
+  }
+
+  /** Holds the proposals that are added from now on, until the returned function is called (PO3). */
+  hold(): () => void {
+    const hold = { after: this.#latest };
+    const release = (): void => {
+      this.#holds.delete(hold);
+      this.#flushSoon();
+    };
+    this.#holds.add(hold);
+    const forget = whenAborted(this.#port.signal, release);
+    return () => {
+      forget();
+      release();
+    };
   }
 
   #giveUp(pending: Pending, until: AbortSignal, isCommitted: boolean): void {
@@ -148,14 +171,28 @@ export class Proposals {
     const batch: Pending[] = [];
     const oldest = this.#oldest;
     const lengthMax = Math.min(PROPOSALS_MAX, Math.max(OUTCOMES_PER_TURN, this.#unanswered.size / CALLS_IN_FLIGHT));
+    const heldAfter = this.#heldAfter;
     let bytes = 0;
     for (const pending of this.#queue.values()) {
+      if (pending.proposal[0] > heldAfter) return batch.length > 0 ? batch : this.#nextPassing(); // PO3
       bytes += pending.bytes;
       if (pending.barrier >= oldest || batch.length >= lengthMax) break; // PO1, PO2
       if (batch.length > 0 && bytes > PROPOSED_BYTES_MAX) break;
       batch.push(pending);
     }
     return batch;
+  }
+
+  get #heldAfter(): number {
+    if (this.#holds.size === 0) return Infinity;
+    const [first] = this.#holds;
+    return first?.after ?? Infinity;
+  }
+
+  /** Ignores barriers, which may be waiting for a held proposal. */
+  #nextPassing(): readonly Pending[] {
+    const queued = [...this.#passing].filter(({ proposal }) => this.#queue.get(proposal[0]) !== undefined);
+    return queued.slice(0, PROPOSALS_MAX);
   }
 
   async #send(batch: readonly Pending[], permit: Permit): Promise<void> {
@@ -193,6 +230,7 @@ export class Proposals {
   #settle(pending: Pending): Pending {
     pending.unsubscribe?.();
     this.#unanswered.delete(pending.proposal[0]);
+    if (this.#passing.size > 0) this.#passing.delete(pending);
     this.#flushSoon();
     return pending;
   }

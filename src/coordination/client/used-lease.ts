@@ -147,6 +147,19 @@ export class UsedLease {
   }
 
   /**
+   * Like `propose`, for a user's call on a handle that has its lease already, such as a lock. Other calls first await the
+   * lease, which takes a microtask. This one waits as long, so that it does not overtake them.
+   */
+  proposeInOrder(asked: Asked, options?: ProposeOptions): Promise<Outcome> {
+    return Promise.resolve().then(() => this.propose(asked, options));
+  }
+
+  /** Keeps later proposals back, in their order, until the returned function is called or the lease is lost. */
+  holdProposals(): () => void {
+    return this.#proposals.hold();
+  }
+
+  /**
    * Like `propose`, but also after the lease has expired by this process's clock, for example after a blocked event loop.
    * The host decides it unless the lease has ended in the log. Use it only for results that the machine fences by a token.
    * A proposal in flight when the lease expires is sent again under a new number, so it must be safe to repeat.

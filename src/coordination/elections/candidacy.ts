@@ -106,7 +106,8 @@ export class Candidacy {
     for (const forget of this.#forget) forget();
     if (this.#drainTimer !== null) this.#options.clock.clearTimeout(this.#drainTimer);
     try {
-      if (!this.#isRefused) await proposeElection(lease, { type: "election.withdraw", name, candidate, heir });
+      const request: ElectionRequest = { type: "election.withdraw", name, candidate, heir };
+      if (!this.#isRefused) answerOf(await lease.proposeInOrder({ service: ELECTIONS, request }));
     } catch (error) {
       if (codeOf(error) !== "LEASE_LOST") throw error;
     }

@@ -1,11 +1,13 @@
 /** What a holder has of his locks. */
-import type { LockGrant } from "../../../machines/locks/requests.js";
+import type { LockGrant, LockRequest } from "../../../machines/locks/requests.js";
 import { InvalidOptionError, RequestRefusedError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
 import { codeOf } from "../../base/mishaps.js";
 import { onAbort } from "../../base/shared-listeners.js";
-import { proposeLock } from "./lock-wait.js";
+import { LOCKS } from "./lock-wait.js";
+import { answerOf } from "../client/answers.js";
 import { type HostWaitOptions, type ServiceClient, waitOf } from "../client/client.js";
+import type { ProposeOptions } from "../client/proposals.js";
 import type { UsedLease } from "../client/used-lease.js";
 
 /** One lock, or several that were granted together. `await using` gives them back. */
@@ -99,7 +101,7 @@ export class GrantedLock implements HeldLock {
     }
     const { owner, locks } = this.#grant;
     await this.#client.within(waitOf(options), async (until) => {
-      for (const lock of locks) await proposeLock(this.#lease, { type: "lock.downgrade", owner, lock }, { until });
+      for (const lock of locks) await this.#propose({ type: "lock.downgrade", owner, lock }, { until });
     });
   }
 
@@ -125,13 +127,17 @@ export class GrantedLock implements HeldLock {
     return lost;
   }
 
+  async #propose(request: LockRequest, options?: ProposeOptions): Promise<void> {
+    answerOf(await this.#lease.proposeInOrder({ service: LOCKS, request }, options));
+  }
+
   async #giveBack(): Promise<void> {
     const { signal } = this.#lease;
     if (signal.aborted) this.#lost ??= this.#follow(signal);
     for (const forget of this.#forget) forget();
     const { owner, locks } = this.#grant;
     try {
-      await proposeLock(this.#lease, { type: "lock.release", owner, locks });
+      await this.#propose({ type: "lock.release", owner, locks });
     } catch (error) {
       // Then it was taken back already, as the signal has told.
       if (codeOf(error) !== "LEASE_LOST") throw error;

@@ -26,7 +26,7 @@ export const LOCKS = "locks";
 export type AnswerOf<Type extends LockAnswer["type"]> = Extract<LockAnswer, { readonly type: Type }>;
 
 /** @throws DeadlockError, RequestRefusedError, LeaseLostError, … */
-export async function proposeLock<Type extends LockAnswer["type"]>(
+async function proposeLock<Type extends LockAnswer["type"]>(
   lease: UsedLease,
   request: LockRequest,
   options?: ProposeOptions,
