@@ -122,6 +122,19 @@ export function nextFairTask(board: Board, worker: Worker, room: number): Turn |
   return mostUrgent(board, turns);
 }
 
+/** Returns the queues whose tasks were claimed before, and which the worker can run once it has capacity. */
+export function queuesOfClaimedBefore(board: Board, worker: Worker): readonly string[] {
+  const queueIds: string[] = [];
+  if (board.queues.size === 0) return queueIds;
+  for (const table of tablesFor(worker)) {
+    for (const [queueId] of board.entries(table)) {
+      const { isAgain } = board.queues.get(queueId) as Queue;
+      if (isAgain && headFor(board, worker, Infinity, queueId) !== null) queueIds.push(queueId);
+    }
+  }
+  return queueIds;
+}
+
 /** The first task of a queue, if the worker is to have it. */
 function headFor(board: Board, worker: Worker, room: number, queueId: string): string | null {
   const queue = board.queues.get(queueId) as Queue;

@@ -1,6 +1,6 @@
 /** One of the two queues that a link joins, as the link's node there reaches it. */
 import { weigh } from "../../../machines/tasks/board.js";
-import type { LinkNotice, Original } from "../../../machines/tasks/links/requests.js";
+import type { LinkNotice, ListedOriginal } from "../../../machines/tasks/links/requests.js";
 import { keyOf } from "../../../machines/tasks/links/tables.js";
 import type { Assignment, OfLink, RequestOf, TaskAnswer } from "../../../machines/tasks/requests.js";
 import { unlessAborted } from "../../base/async/abort.js";
@@ -92,8 +92,8 @@ export class LinkEnd {
   async list(
     line: BoardLine,
     request: Omit<RequestOf<"link.open">, "after"> | Omit<RequestOf<"copy.list">, "after">,
-  ): Promise<readonly Original[]> {
-    const originals: Original[] = [];
+  ): Promise<readonly ListedOriginal[]> {
+    const originals: ListedOriginal[] = [];
     for (;;) {
       const last = originals.at(-1);
       const cursor = last && { after: keyOf(last) };

@@ -16,6 +16,7 @@ export interface Evidence {
   /** Whether the queues keep their ended tasks for the whole run. */
   readonly keepsEnded: boolean;
   readonly itemsMax: number;
+  readonly slots: number;
 }
 
 export type Violation = readonly [rule: LinkRule, what: string];
@@ -39,6 +40,7 @@ export function* violationsIn(evidence: Evidence): Iterable<Violation> {
       yield* judgeLimit(line);
     }
     yield* judgeQuota(site, evidence);
+    yield* judgeSlots(site, evidence);
   }
 }
 
@@ -158,12 +160,25 @@ function* judgeOrder(line: readonly Job[]): Iterable<Violation> {
   }
 }
 
-function* judgeQuota(site: Place, { trails, office, itemsMax }: Evidence): Iterable<Violation> {
+function* judgeQuota(site: Place, evidence: Evidence): Iterable<Violation> {
+  for (const copies of unfinishedCopies(site, evidence.office, evidence))
+    if (copies.length > evidence.itemsMax) yield ["granted", `${site.path} has had the copies ${copies.join()}`];
+}
+
+/** Each queue gets copies of one type only. */
+function* judgeSlots(site: Place, evidence: Evidence): Iterable<Violation> {
+  for (const place of [site, evidence.office])
+    for (const copies of unfinishedCopies(site, place, evidence))
+      if (copies.length > evidence.slots) yield ["within-slots", `${place.path} has had the copies ${copies.join()}`];
+}
+
+/** Yields the unfinished copies that a site's link has in the queue of `place`, after each event of theirs. */
+function* unfinishedCopies(site: Place, place: Place, { trails }: Evidence): Iterable<readonly string[]> {
   const unfinished = new Set<string>();
-  for (const { task, what } of trails.get(office) ?? []) {
+  for (const { task, what } of trails.get(place) ?? []) {
     if (task?.startsWith(`${site.path}/`) !== true) continue;
     if (ENDS.has(what)) unfinished.delete(task);
     else if (what === "task.created" || what === "task.redriven") unfinished.add(task);
-    if (unfinished.size > itemsMax) yield ["granted", `${site.path} has had the copies ${[...unfinished].join()}`];
+    yield [...unfinished];
   }
 }

@@ -92,6 +92,18 @@ export const LINK_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 100,
   },
   {
+    name: "copies-beyond-slots",
+    bug: "after an outage a link creates new copies, although its earlier ones still fill its slots",
+    edits: [
+      {
+        file: "src/tasks/links/transfer.ts",
+        find: "await copySlots.acquire(this.copy, claim.assignment.type, signal);",
+        replace: "void copySlots;",
+      },
+    ],
+    withinSeeds: 100,
+  },
+  {
     name: "link-takes-any-task",
     bug: "a link also takes tasks that do not need exactly its site",
     edits: [

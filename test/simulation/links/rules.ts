@@ -8,6 +8,8 @@ export type LinkRule =
   | "in-order"
   /** Under a limit of 1, no task starts between another's first attempt and the end of its last. */
   | "within-limit"
+  /** A link never has more unfinished copies of one type than `slots`, in either direction. */
+  | "within-slots"
   /** A task that has expired, or was cancelled with `ifState: "waiting"`, has not run. */
   | "never-ran"
   /** A completed copy completes its original, or else leaves an `ft.completedLate`. Nothing else leaves one. */
