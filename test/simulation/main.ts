@@ -11,7 +11,7 @@ const FLAGS = Object.entries(SIMULATIONS).map(([flag, { what }]) => `  --${flag.
 
 const USAGE = `Usage: npm run simulate -- [--WHAT] [--seeds N] [--nodes M] [--from F] [--jobs N] [--json] [--mutations [--only NAME]]
        npm run simulate -- [--WHAT] --seed S [--nodes M]
-       npm run simulate -- --against RELEASE [--build RELEASE] [--seeds N] [--from F] [--seed S] [--json]
+       npm run simulate -- --against RELEASE [--build RELEASE] [--seeds N] [--from F] [--seed S] [--jobs N] [--json]
 
 Simulates ${TREES.what}, or one of these:
 ${FLAGS.join("\n")}
@@ -23,8 +23,8 @@ ${FLAGS.join("\n")}
   --jobs N       processes (default: one for each core)
   --mutations    proves that the simulator finds bugs: each known one is switched on and must be noticed
   --only NAME    this mutation alone
-  --against R    runs each seed's program on this build and on the release R of test/versions, and fails where this
-                 build does worse; takes one core, and ${SEEDS} seeds by default
+  --against R    runs each seed's programs on this build and on the release R of test/versions, and fails where this
+                 build does worse; ${SEEDS} seeds by default
   --build R      compares the release R in place of this build
   --json         one line: { seeds, failures, failed, steps, mutations: { caught, total } }`;
 
@@ -52,9 +52,15 @@ async function main(given: readonly string[]): Promise<void> {
   if (failed.length > 0 || !isComplete) process.exitCode = 1;
 }
 
-async function compare(against: string, { build, seed, from, seeds, json }: Arguments): Promise<void> {
+async function compare(against: string, { build, seed, from, seeds, jobs, json }: Arguments): Promise<void> {
   const range = seed === null ? { from, count: seeds } : { from: seed, count: 1 };
-  const isClean = await compareReleases({ older: against, newer: build, ...range, json });
+  const isClean = await compareReleases({
+    older: against,
+    newer: build,
+    ...range,
+    json,
+    ...(jobs === null ? {} : { jobs }),
+  });
   if (!isClean) process.exitCode = 1;
 }
 

@@ -10,6 +10,7 @@ import { MUTATIONS } from "./mutations/run-mutations.js";
 import { APP_MUTATIONS } from "../chaos/app/mutations.js";
 import { AGREEMENT_MUTATIONS } from "../coordination/simulation/mutations/run-mutation.js";
 import { PEAK_MUTATIONS } from "./peaks/mutations.js";
+import { RELEASE_MUTATIONS } from "./releases/mutations.js";
 
 const ALL = [
   ...MUTATIONS,
@@ -18,6 +19,7 @@ const ALL = [
   ...CONFINED_MUTATIONS,
   ...LINK_MUTATIONS,
   ...MACHINE_MUTATIONS,
+  ...RELEASE_MUTATIONS,
   ...AGREEMENT_MUTATIONS,
   ...APP_MUTATIONS,
 ];

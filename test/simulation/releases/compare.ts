@@ -1,5 +1,5 @@
 /**
- * Compares two builds on the program of one seed.
+ * Compares two builds on the programs of one seed.
  *
  * Most programs run once on each build. A measure that looks worse there is a _suspect_, and the program runs again under
  * other timings until the verdict is clear. The first timing does not count then, because it was chosen for looking bad.
@@ -7,7 +7,7 @@
 import type { Build } from "./builds.js";
 import { intendedChangeFor } from "./intended-changes.js";
 import type { Measure, Measures } from "./measures.js";
-import { drawProgram, type Program, runProgram } from "./programs/program.js";
+import { canRun, drawPrograms, type Program, runProgram } from "./programs/program.js";
 import { mean, type Pair, verdictOf } from "./verdict.js";
 
 export interface Builds {
@@ -40,8 +40,17 @@ const ROUNDS = [6, 12, 24];
 /** Above the last round, so that no two seeds share a timing. */
 const TIMINGS_PER_SEED = 100;
 
-export async function compareSeed(builds: Builds, seed: number): Promise<Comparison> {
-  const program = drawProgram(seed);
+/** Leaves out a program whose API one of the builds lacks. */
+export async function compareSeed(builds: Builds, seed: number): Promise<Comparison[]> {
+  const comparisons: Comparison[] = [];
+  for (const program of drawPrograms(seed)) {
+    if (canRun(builds.older, program) && canRun(builds.newer, program))
+      comparisons.push(await compareProgram(builds, seed, program));
+  }
+  return comparisons;
+}
+
+export async function compareProgram(builds: Builds, seed: number, program: Program): Promise<Comparison> {
   const runBoth = async (index: number): Promise<Results> => {
     const timing = seed * TIMINGS_PER_SEED + index;
     const older = await runProgram(builds.older, program, timing);

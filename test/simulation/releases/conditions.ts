@@ -47,6 +47,17 @@ export function drawConditions(dice: Dice, demand: Demand): Conditions {
   };
 }
 
+/** Conditions without a slow link or a setback, under which a small change of a count or a time stands out. */
+export function drawCalmConditions(dice: Dice, hasStorage: boolean): Conditions {
+  const delayMs = wholeBetween(dice, 1, 100);
+  return { delayMs, commitMs: hasStorage ? wholeBetween(dice, 1, 50) : 0, slowLink: null, setbacks: [] };
+}
+
+/** Calm conditions for two programs in three. */
+export function drawMostlyCalmConditions(dice: Dice, demand: Demand): Conditions {
+  return dice.chance(1 / 3) ? drawConditions(dice, demand) : drawCalmConditions(dice, demand.hasStorage);
+}
+
 /** The link carries from a fifth of what the program sends, to five times as much. */
 function drawSlowLink(dice: Dice, demand: Demand): Conditions["slowLink"] {
   const bytesPerSecond = Math.round(demand.bytesPerSecond * between(dice, 0.2, 5));

@@ -4,12 +4,14 @@
  * A run's _timing_ is the seed of everything that a program leaves to chance: arrivals, jitter and ids.
  */
 import { type Here, SimulatedWorld } from "fractal-tree/testing";
-import type { Node, NodeOptions } from "../../../src/index.js";
+import type { Node } from "../../../src/index.js";
 import type { Release } from "../../compat/entry-points.js";
 import { SlowStorage } from "./slow-storage.js";
 
+export type OptionsOfNode = Omit<Parameters<Release["createNode"]>[0], "transport">;
+
 export interface ProcessOptions {
-  readonly node: (here: Here) => Omit<NodeOptions, "transport">;
+  readonly node: (here: Here) => OptionsOfNode;
   /** What the process does after each start. */
   readonly main?: (node: Node, here: Here) => Promise<unknown>;
 }

@@ -1,12 +1,27 @@
 /**
- * What a program's user can count after a run. A _measure_ is one such count, under a name such as `answers`. More is
- * better, except for repeated effects.
+ * What a program's user can count or time in a run. A _measure_ is one such number, under a name such as `answers`. Its
+ * kind says which changes are harmful, and `verdict.ts` has the limit of each kind.
  */
 
+export type MeasureKind =
+  | "answers"
+  | "completed work"
+  | "kept data"
+  | "repeated effects"
+  /** Results with the wrong content, or in the wrong order. */
+  | "wrong results"
+  /** A count that follows from the program's options, such as its attempts. */
+  | "exact count"
+  /** A mean time that should be short, such as that of a delivery. */
+  | "latency"
+  /** A mean time that follows from the program's options, such as a backoff. */
+  | "scheduled delay";
+
 export interface Measure {
-  readonly kind: "answers" | "completed work" | "kept data" | "repeated effects";
+  readonly kind: MeasureKind;
+  /** Milliseconds, for a latency or a scheduled delay. */
   readonly count: number;
-  /** How many the program has asked for. */
+  /** How many the program has asked for, or how many times were taken. */
   readonly of: number;
 }
 
@@ -29,4 +44,29 @@ export class Effects {
     this.#keys.add(key);
     this.#count++;
   }
+}
+
+/** Counts the numbers that arrive after a higher one of the same sender. */
+export class Sequences {
+  readonly #highest = new Map<string, number>();
+  #outOfOrder = 0;
+
+  get outOfOrder(): number {
+    return this.#outOfOrder;
+  }
+
+  record(sender: string, number: number): void {
+    if (number < (this.#highest.get(sender) ?? -Infinity)) this.#outOfOrder++;
+    else this.#highest.set(sender, number);
+  }
+}
+
+export function wrongResults(count: number, of: number): Measure {
+  return { kind: "wrong results", count, of };
+}
+
+/** The mean of the times, or 0 if there are none. */
+export function meanTime(kind: "latency" | "scheduled delay", timesMs: readonly number[]): Measure {
+  const totalMs = timesMs.reduce((sum, ms) => sum + ms, 0);
+  return { kind, count: Math.round(totalMs / Math.max(1, timesMs.length)), of: timesMs.length };
 }

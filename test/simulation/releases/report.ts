@@ -1,19 +1,25 @@
 /** Writes the results of comparisons for a reader. */
 import { CURRENT } from "./builds.js";
-import { type Builds, type Comparison, type Finding, hasLoss, meanPair } from "./compare.js";
+import { type Comparison, type Finding, meanPair } from "./compare.js";
 
-/** The seed, its program, both builds' results, and the command that replays it. */
-export function describe(builds: Builds, comparison: Comparison): string {
+export interface BuildNames {
+  readonly older: string;
+  readonly newer: string;
+}
+
+/** The seed, the program, both builds' results, and the command that replays it. */
+export function describe(builds: BuildNames, comparison: Comparison): string {
   const { seed, program, older, newer, findings } = comparison;
-  const results = Object.entries(older).map(
-    ([name, { count, of }]) => `  ${name}: ${count} → ${newer[name]?.count} of ${of}`,
-  );
-  const build = builds.newer.name === CURRENT ? "" : ` --build ${builds.newer.name}`;
+  const results = Object.entries(older).map(([name, { kind, count, of }]) => {
+    const isTime = kind === "latency" || kind === "scheduled delay";
+    return `  ${name}: ${count} → ${newer[name]?.count} ${isTime ? `ms, the mean of ${of}` : `of ${of}`}`;
+  });
+  const build = builds.newer === CURRENT ? "" : ` --build ${builds.newer}`;
   return [
-    `seed ${seed}, ${builds.older.name} → ${builds.newer.name}: ${JSON.stringify(program)}`,
+    `seed ${seed}, ${builds.older} → ${builds.newer}: ${JSON.stringify(program)}`,
     ...results,
     ...findings.map((finding) => `  ${describeFinding(finding)}`),
-    `  replay: npm run simulate -- --against ${builds.older.name}${build} --seed ${seed}`,
+    `  replay: npm run simulate -- --against ${builds.older}${build} --seed ${seed}`,
   ].join("\n");
 }
 
@@ -35,15 +41,19 @@ export interface Summary {
 
 export function summarize(comparisons: readonly Comparison[]): Summary {
   const seedsWith = (outcome: Finding["outcome"]): number[] =>
-    comparisons.filter(({ findings }) => findings.some((each) => each.outcome === outcome)).map(({ seed }) => seed);
+    seedsOf(comparisons.filter(({ findings }) => findings.some((each) => each.outcome === outcome)));
   return {
-    seeds: comparisons.length,
-    failures: comparisons.filter(hasLoss).length,
+    seeds: seedsOf(comparisons).length,
+    failures: seedsWith("loss").length,
     failed: seedsWith("loss"),
     intended: seedsWith("intended"),
     undecided: seedsWith("undecided"),
     noise: seedsWith("noise"),
   };
+}
+
+function seedsOf(comparisons: readonly Comparison[]): number[] {
+  return [...new Set(comparisons.map(({ seed }) => seed))].toSorted((a, b) => a - b);
 }
 
 export function describeSummary({ seeds, failed, intended, undecided, noise }: Summary): string {

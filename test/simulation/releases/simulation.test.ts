@@ -7,17 +7,26 @@ import { describe } from "./report.js";
 
 const builds = { older: await loadBuild(PREVIOUS), newer: await loadBuild(CURRENT) };
 
-/** One small program of each kind. */
+/** Together they have one small program of each kind. */
 const SEEDS = [12, 13, 14, 15];
 
-test.each(SEEDS)("the program of seed %i does no worse than on the previous release", async (seed) => {
-  const comparison = await compareSeed(builds, seed);
-  expect(hasLoss(comparison), describe(builds, comparison)).toBe(false);
-  expect(Object.values(comparison.newer).some(({ count }) => count > 0)).toBe(true);
+test.each(SEEDS)("the programs of seed %i do no worse than on the previous release", async (seed) => {
+  for (const comparison of await compareSeed(builds, seed)) {
+    expect(hasLoss(comparison), describe({ older: PREVIOUS, newer: CURRENT }, comparison)).toBe(false);
+    expect(Object.values(comparison.newer).some(({ count }) => count > 0)).toBe(true);
+  }
 });
 
-test.each(SEEDS)("the program of seed %i has equal results when a build is compared with itself", async (seed) => {
-  const { older, newer, findings } = await compareSeed({ older: builds.newer, newer: builds.newer }, seed);
-  expect(newer).toEqual(older);
-  expect(findings).toEqual([]);
+test.each(SEEDS)("the programs of seed %i have equal results when a build is compared with itself", async (seed) => {
+  const comparisons = await compareSeed({ older: builds.newer, newer: builds.newer }, seed);
+  expect(comparisons).toHaveLength(2);
+  for (const { older, newer, findings } of comparisons) {
+    expect(newer).toEqual(older);
+    expect(findings).toEqual([]);
+  }
+});
+
+test("a program is left out if a release lacks its API", async () => {
+  const comparisons = await compareSeed({ older: await loadBuild("cc7d8752"), newer: builds.newer }, 13);
+  expect(comparisons.map(({ program }) => program.kind)).toEqual(["actors"]);
 });

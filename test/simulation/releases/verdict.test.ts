@@ -42,3 +42,32 @@ test("a repeat under half of the timings becomes a loss with enough timings", ()
 test("one timing alone proves no loss", () => {
   expect(verdictOf("answers", [{ older: 100, newer: 0 }])).toBe("undecided");
 });
+
+test("one more wrong result is a loss, and fewer are none", () => {
+  expect(verdictOf("wrong results", sixTimes(0, 1))).toBe("loss");
+  expect(verdictOf("wrong results", sixTimes(5, 0))).toBe("no loss");
+});
+
+test("an exact count may neither fall nor rise", () => {
+  expect(verdictOf("exact count", sixTimes(100, 99))).toBe("loss");
+  expect(verdictOf("exact count", sixTimes(100, 100))).toBe("no loss");
+  expect(verdictOf("exact count", sixTimes(100, 101))).toBe("loss");
+});
+
+test.each(["latency", "scheduled delay"] as const)("a %s may rise by a tenth or by 5 ms, and no further", (kind) => {
+  expect(verdictOf(kind, sixTimes(1_000, 1_100))).toBe("no loss");
+  expect(verdictOf(kind, sixTimes(1_000, 1_101))).toBe("loss");
+  expect(verdictOf(kind, sixTimes(2, 7))).toBe("no loss");
+  expect(verdictOf(kind, sixTimes(2, 8))).toBe("loss");
+});
+
+test("a latency may fall, but a scheduled delay may not", () => {
+  expect(verdictOf("latency", sixTimes(1_000, 500))).toBe("no loss");
+  expect(verdictOf("scheduled delay", sixTimes(1_000, 500))).toBe("loss");
+});
+
+test("a time is a loss only if it exceeds its limit by more than the scatter", () => {
+  const older = [100, 100, 100, 100, 100, 100];
+  expect(verdictOf("latency", pairsOf(older, [108, 116, 108, 116, 108, 116]))).toBe("undecided");
+  expect(verdictOf("latency", pairsOf(older, [128, 136, 128, 136, 128, 136]))).toBe("loss");
+});

@@ -9,17 +9,36 @@ import { Deployment } from "../deployment.js";
 import type { Measures } from "../measures.js";
 import { type ActorsProgram, drawActors, runActors } from "./actors.js";
 import { type CallsProgram, drawCalls, runCalls } from "./calls.js";
+import { drawLocks, type LocksProgram, runLocks } from "./locks.js";
+import { drawMachines, type MachinesProgram, runMachines } from "./machines.js";
+import { drawRestarts, type RestartsProgram, runRestarts } from "./restarts.js";
+import { drawRetries, type RetriesProgram, runRetries } from "./retries.js";
 import { drawStops, runStops, type StopsProgram } from "./stops.js";
 import { drawWork, runWork, type WorkProgram } from "./work.js";
 
-export type Program = CallsProgram | ActorsProgram | WorkProgram | StopsProgram;
+export type Program =
+  | CallsProgram
+  | ActorsProgram
+  | WorkProgram
+  | StopsProgram
+  | RestartsProgram
+  | MachinesProgram
+  | RetriesProgram
+  | LocksProgram;
 
-const GENERATORS = [drawCalls, drawActors, drawWork, drawStops] as const;
+/** Programs that put a part of the library under load, and mostly count what gets done. */
+const UNDER_LOAD = [drawCalls, drawActors, drawWork, drawStops] as const;
+/** Small programs that look at content, order and delay. */
+const IN_DETAIL = [drawRestarts, drawMachines, drawRetries, drawLocks] as const;
 
-/** The kinds take turns, so any four seeds in a row have one program of each. */
-export function drawProgram(seed: number): Program {
-  const draw = GENERATORS[seed % GENERATORS.length] ?? drawCalls;
-  return draw(new Dice(seed));
+/** Draws one program of each group. The kinds take turns, so any four seeds in a row have one program of each kind. */
+export function drawPrograms(seed: number): Program[] {
+  return [UNDER_LOAD, IN_DETAIL].map((group) => (group[seed % group.length] ?? group[0])(new Dice(seed)));
+}
+
+/** Releases before 0.9.0 have no events between machines, and no listed children. */
+export function canRun({ api }: Build, { kind }: Program): boolean {
+  return kind !== "machines" || "sendToNode" in api;
 }
 
 /** Runs must not overlap, because each replaces `Math.random`, which is the source of some ids and jitter. */
@@ -41,6 +60,14 @@ function run(deployment: Deployment, program: Program): Promise<Measures> {
       return runActors(deployment, program);
     case "work":
       return runWork(deployment, program);
+    case "restarts":
+      return runRestarts(deployment, program);
+    case "machines":
+      return runMachines(deployment, program);
+    case "retries":
+      return runRetries(deployment, program);
+    case "locks":
+      return runLocks(deployment, program);
     default:
       return runStops(deployment, program);
   }

@@ -1,0 +1,76 @@
+/** Known regressions, each with the kind of program and the measure that must show it. */
+import type { Edit, Mutation } from "../mutations/mutation.js";
+import type { Program } from "./programs/program.js";
+
+export interface ReleaseMutation extends Mutation {
+  readonly kind: Program["kind"];
+  readonly measure: string;
+}
+
+function known(
+  name: string,
+  bug: string,
+  [kind, measure]: readonly [Program["kind"], string],
+  edit: Edit,
+): ReleaseMutation {
+  return { name, bug, kind, measure, edits: [edit], withinSeeds: 60 };
+}
+
+const SUPERVISOR = "machines/supervision/supervisor.ts";
+const MACHINE_TIMER = { file: "src/tree/statechart/plain-actor.ts", find: "entry, callback), delayMs)" };
+
+export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
+  known("task-loses-last-attempt", "a task is dead one attempt early", ["retries", "task attempts"], {
+    file: "machines/tasks/ends.ts",
+    find: "attempts >= task.attemptsMax",
+    replace: "attempts >= task.attemptsMax - 1",
+  }),
+  known("step-gets-extra-attempt", "a step is attempted once too often", ["retries", "step attempts"], {
+    file: "machines/workflows/retry.ts",
+    find: "failures >= maxAttempts",
+    replace: "failures > maxAttempts",
+  }),
+  known("step-retries-under-new-key", "each attempt of a step has its own key", ["retries", "changed step keys"], {
+    file: "src/workflows/execution/assignment.ts",
+    find: "idempotencyKeyOf(run, stepId, firstToken)",
+    replace: "idempotencyKeyOf(run, stepId, record.token)",
+  }),
+  known("backoff-never-resets", "a stable child keeps its backoff", ["restarts", "recovery after a stable run"], {
+    file: SUPERVISOR,
+    find: "{ attempt: 0, delayMs: 0 }",
+    replace: "{ attempt: 0 }",
+  }),
+  known("backoff-never-grows", "every restart has the first delay", ["restarts", "recovery after a short run"], {
+    file: SUPERVISOR,
+    find: "backoff, child.delayMs, random)",
+    replace: "backoff, 0, random)",
+  }),
+  known("earlier-siblings-restart", "rest_for_one restarts all children", ["restarts", "starts of a"], {
+    file: SUPERVISOR,
+    find: 'strategy === "one_for_all"',
+    replace: 'strategy !== "one_for_one"',
+  }),
+  known("machine-timers-doubled", "a machine's timers take twice as long", ["machines", "timer of a state"], {
+    ...MACHINE_TIMER,
+    replace: "entry, callback), 2 * delayMs)",
+  }),
+  known("machine-timers-halved", "a machine's timers take half as long", ["machines", "timer of a delayed event"], {
+    ...MACHINE_TIMER,
+    replace: "entry, callback), delayMs / 2)",
+  }),
+  known("waiting-events-reversed", "a machine's latest event leaves first", ["machines", "events out of order"], {
+    file: "src/tree/node/machine/event-queue.ts",
+    find: "this.#events.push(",
+    replace: "this.#events.unshift(",
+  }),
+  known("waiting-events-doubled", "a machine's event is sent twice", ["machines", "repeated events to the parent"], {
+    file: "src/tree/node/machine/event-queue.ts",
+    find: "this.#events.push(queued)",
+    replace: "this.#events.push(queued, queued)",
+  }),
+  known("release-overtakes-put", "a write leaves after a later release of a lock", ["locks", "lost updates"], {
+    file: "src/coordination/store/store.ts",
+    find: "const options = { until, answerBytes: answerBytesOf(request) };",
+    replace: "await this.health(); const options = { until, answerBytes: answerBytesOf(request) };",
+  }),
+];
