@@ -7,6 +7,11 @@ const FAILURE =
 /** The programs that provoke warnings on purpose, with the text for each event. */
 const PROVOKED: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   "demo/main": { "supervision.restarting": /^child orders restarting: SIGKILL$/ },
+  "feeds/main": {
+    "node.troubled": /^trouble: no stream from /,
+    "child.troubled": /^trouble at md\.beta: no stream from /,
+    "supervision.restarting": /^child beta restarting: SIGKILL$/,
+  },
   // The village is killed and boots while its line is cut. On a busy machine, these come before the repair.
   "fleet/main": {
     "child.lost": /^hq\.village is gone without an orderly stop$/,
