@@ -96,7 +96,7 @@ export class Replica implements App {
     this.#succession = succession;
     this.#lag = succession === null ? null : new LagMonitor(this.node, succession, options);
     const deaths = watchDeaths(this.node, storage, succession, options, this.#life.resigned);
-    this.#settings = new ReplicaSettings(this.node, options, isShared);
+    this.#settings = new ReplicaSettings(this.node, options, isShared, storage.rootCheck);
     const prepareRoot = (root: Node): void => (deaths === null ? undefined : shareWithRoot(deaths, root));
     const stallMs = (): number => this.#lag?.stallMs ?? 0;
     const hasJoined = (): boolean => this.#life.phase !== "joining";

@@ -24,12 +24,13 @@ import { sleep } from "../../base/async/sleep.js";
 import { codeOf } from "../../base/mishaps.js";
 import type { Node } from "../../tree/node/node.js";
 import { clientOf, type ServiceClient } from "../../coordination/client/client.js";
-import { recordsSettings } from "../../coordination/client/job-health.js";
 import type { UsedLease } from "../../coordination/client/used-lease.js";
+import type { HostStatus } from "../../coordination/host/host-contract.js";
 import type { RootLimits, SettingsSource } from "../../root/root-settings.js";
 import type { Declaration } from "../../schedules/schedules.js";
 import type { Retention } from "../../workflows/state/state-manager.js";
 import { REPLICAS, type ResolvedAppOptions } from "../options/options.js";
+import type { RootCheck } from "../storage/app-storage.js";
 import { JoinLoop } from "./join-loop.js";
 import { ListedSchedules } from "./listed-schedules.js";
 import {
@@ -55,6 +56,7 @@ export class ReplicaSettings implements SettingsSource {
   readonly kinds: readonly ActorKind[];
   readonly #options: ResolvedAppOptions;
   readonly #client: ServiceClient;
+  readonly #rootCheck: RootCheck | undefined;
   readonly #log: SettingsLog;
   readonly #given: SettingValues;
   readonly #joins: JoinLoop;
@@ -66,13 +68,14 @@ export class ReplicaSettings implements SettingsSource {
   #firstJoinMs: number | null = null;
   #startedAtMs: number | null = null;
 
-  constructor(node: Node, options: ResolvedAppOptions, isShared: boolean) {
+  constructor(node: Node, options: ResolvedAppOptions, isShared: boolean, rootCheck: RootCheck | undefined) {
     this.path = options.path;
     this.pool = `${options.name}.${REPLICAS}`;
     this.isShared = isShared;
     this.kinds = (options.actors ?? []).map((kind) => ({ ...kind, settings: copyOf(kind.settings) }));
     this.#options = options;
     this.#client = clientOf(node);
+    this.#rootCheck = rootCheck;
     this.#log = new SettingsLog(node, options);
     this.#given = givenValues(options);
     this.#declarations = givenDeclarations(options);
@@ -139,10 +142,11 @@ export class ReplicaSettings implements SettingsSource {
   }
 
   async #joinUnder(lease: UsedLease): Promise<UsedLease | null> {
-    const isRecorded = await recordsSettings(this.#client.node);
+    const askRoot = (): Promise<HostStatus> => this.#client.status({});
+    const root = await (this.#rootCheck?.beforeJoin(askRoot, this.#ended.signal) ?? askRoot());
     const claim = this.claim();
     this.#firstJoinMs ??= this.#options.clock.now();
-    if (!isRecorded) return null;
+    if (root.recordsSettings !== true) return null;
     const joined = (await request(lease, { type: "settings.join", claim })) as Joined | null;
     if (joined === null) return null;
     this.#startedAtMs = joined.startedAtMs;

@@ -1,5 +1,6 @@
 /** The transport and the storage that a replica runs on. */
 import type { ActorState } from "../../actors/state/state.js";
+import type { HostStatus } from "../../coordination/host/host-contract.js";
 import type { Log } from "../../log/log.js";
 import type { FolderLockKind } from "../../root/restart.js";
 import type { TaskBacklog } from "../../tasks/backlog/table.js";
@@ -10,6 +11,11 @@ import type { StateManager } from "../../workflows/state/state-manager.js";
 import type { RootVotes } from "../succession/root-votes.js";
 import type { StandbyList } from "../succession/standby.js";
 import type { LiveMemory } from "../../tree/node/core/replica-context.js";
+
+export interface RootCheck {
+  /** Resolves with the root's status once that root is known to use this storage. @throws InvalidOptionError */
+  beforeJoin(askRoot: () => Promise<HostStatus>, signal: AbortSignal): Promise<HostStatus>;
+}
 
 export interface AppStorage {
   readonly transport: Transport;
@@ -33,6 +39,8 @@ export interface AppStorage {
   readonly votes?: RootVotes;
   /** Moves to another NATS server. Only beside PostgreSQL, because on JetStream the logs notice a split server. */
   readonly leaveServer?: () => void;
+  /** Only where the transport can lead to the root of another storage. */
+  readonly rootCheck?: RootCheck;
   /** Rejects unless the storage answers in time. */
   readonly ping?: (timeoutMs: number) => Promise<unknown>;
   /** Whether an error of the storage may pass, so that the start should try again. */

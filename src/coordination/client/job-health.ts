@@ -19,7 +19,7 @@ export async function settingsHealth(node: Endpoint): Promise<SettingsHealth | n
 }
 
 /** Ask this first, because a root logs a request to a machine that it lacks as a failure. */
-export async function recordsSettings(node: Endpoint): Promise<boolean> {
+async function recordsSettings(node: Endpoint): Promise<boolean> {
   return (await clientOf(node).status({})).recordsSettings === true;
 }
 
