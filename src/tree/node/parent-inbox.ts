@@ -56,6 +56,7 @@ export class ParentInbox implements UplinkPort {
     const { core, coordinator, uplink, work } = this.#port;
     core.log.info({ event: "session.opened", path: core.path, epoch: formatEpoch(core.epoch) }, "session opened");
     core.commander = (uplink?.channel?.version ?? 0) < VERSION_WITH_ORIGINS ? null : core.parentPath;
+    if (uplink?.isFollowed === true) this.#port.reporter.introduceRun();
     work.parentOpened({ sameParent });
     core.onReady?.("");
     tellParentSession(core);

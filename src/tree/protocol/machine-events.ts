@@ -9,6 +9,22 @@ export const MACHINE_SEND = "ft-machine@1.send";
  */
 export const ONE_WAY = "ft-one-way";
 
+/** The header with the sender's `machineRestarts` when it sent the events, unless that is 0. A parent of 0.9.0 ignores it. */
+export const RESTARTS = "ft-restarts";
+
+export function restartsIn(meta: Readonly<Record<string, string>> | null): number {
+  const restarts = Number(meta?.[RESTARTS]);
+  return Number.isSafeInteger(restarts) && restarts > 0 ? restarts : 0;
+}
+
+/** The payload `result` of a farewell. */
+export interface MachineResult {
+  readonly output?: unknown;
+}
+
+/** Why a node leaves whose machine has finished. A child of 0.9.0 sends no `result`, so this text is a format. */
+export const FINISHED = "the machine reached a final state";
+
 /** The answer to a one-way call; undefined if all events were processed. 0.8.0 answers with a view, which has no such field. */
 export interface OneWayAnswer {
   readonly rejected?: readonly (readonly [index: number, why: string])[];

@@ -2,9 +2,10 @@
  * Rejects machines of an XState that this package cannot run. A machine does not say which XState made it, so its class
  * is tested once, together with the installed XState, for the private names that the runtime uses.
  */
-import type { AnyStateMachine, AnyStateNode } from "xstate";
+import type { AnyStateMachine } from "xstate";
 import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
+import { childLogicOf } from "./child-logic.js";
 import { isMachine } from "./describe.js";
 import { missingPrivateName } from "./private-names.js";
 
@@ -45,17 +46,6 @@ function mistakeIn(given: unknown): string | undefined {
     return "got other actor logic, as from fromCallback or fromPromise; wrap it in createMachine({ invoke: { src } })";
   const isConfig = propertyOf(given, "states") !== undefined && !hasMethod("transition");
   return isConfig ? "got a machine's configuration; pass it to createMachine()" : undefined;
-}
-
-function childLogicOf({ implementations, root }: AnyStateMachine): [string, unknown][] {
-  return [...Object.entries(implementations.actors), ...invokedLogicOf(root)];
-}
-
-function invokedLogicOf(node: AnyStateNode): [string, unknown][] {
-  const own = [node.config.invoke]
-    .flat()
-    .map((invoke): [string, unknown] => [`in ${node.id}`, propertyOf(invoke, "src")]);
-  return [...own, ...Object.values<AnyStateNode>(node.states).flatMap(invokedLogicOf)];
 }
 
 function missingFrom(machine: AnyStateMachine): string | null {

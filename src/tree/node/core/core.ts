@@ -51,6 +51,7 @@ export type Phase = "created" | "running" | "stopping" | "leaving" | "ended";
 export interface CoreOwner {
   /** Is told once that the transport turned out to be closed, with the error that says so. */
   readonly ending: { transportClosed(error: Error): void };
+  readonly reporter: { announceSignal(): void };
   recordStart(): void;
 }
 

@@ -1,7 +1,8 @@
 /**
  * The state that a node's user has given to `setReported`, on its way to the parent.
  *
- * RPS1. Each session gets the latest state, and never the same state twice in a row.
+ * RPS1. Each session gets the latest state, and never the same state twice in a row. A parent that follows its children
+ *       gets it again for a machine that has restarted.
  * RPS2. States do not queue up on a slow link. Once many bytes are unacknowledged, the latest state waits for them.
  */
 import type { Channel } from "../../session/channel.js";
@@ -17,19 +18,23 @@ const ENVELOPE_BYTES = 64;
 interface Sent {
   readonly session: string;
   readonly state: Uint8Array;
+  readonly machineRestarts: number;
   readonly seq: number;
   /** The bytes of the states that were sent since all earlier ones were acknowledged. */
   readonly bytesInFlight: number;
 }
 
 export class ReportedState {
+  /** The run of the node's machine to which the state belongs. */
+  machineRestarts: number;
   readonly #core: NodeCore;
   readonly #uplink: Uplink;
   #state: Uint8Array | null = null;
   #sent: Sent | null = null;
   #isScheduled = false;
 
-  constructor(core: NodeCore, uplink: Uplink) {
+  constructor(core: NodeCore, uplink: Uplink, machineRestarts: number) {
+    this.machineRestarts = machineRestarts;
     this.#core = core;
     this.#uplink = uplink;
   }
@@ -49,10 +54,23 @@ export class ReportedState {
     const { channel } = this.#uplink;
     const state = this.#state;
     if (channel === null || state === null) return;
-    if (this.#sent?.session === channel.session && Buffer.compare(this.#sent.state, state) === 0) return; // RPS1
+    if (this.#wasSent(channel, state)) return; // RPS1
+    const { machineRestarts } = this;
     const bytesInFlight = this.#bytesInFlight(channel) + state.length + ENVELOPE_BYTES;
-    channel.send({ kind: "status.data", seq: 0, data: state, isState: true });
-    this.#sent = { session: channel.session, state, seq: channel.sentSeq, bytesInFlight };
+    channel.send({
+      kind: "status.data",
+      seq: 0,
+      data: state,
+      isState: true,
+      ...(machineRestarts > 0 && { machineRestarts }),
+    });
+    this.#sent = { session: channel.session, state, machineRestarts, seq: channel.sentSeq, bytesInFlight };
+  }
+
+  #wasSent({ session }: Channel, state: Uint8Array): boolean {
+    const sent = this.#sent;
+    if (sent?.session !== session || Buffer.compare(sent.state, state) !== 0) return false;
+    return sent.machineRestarts === this.machineRestarts || !this.#uplink.isFollowed;
   }
 
   #schedule(): void {

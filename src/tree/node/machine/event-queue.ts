@@ -13,6 +13,8 @@ export interface QueuedEvent {
   readonly untilMs: number;
   /** It comes from `sendParent`. */
   readonly isForParent: boolean;
+  /** How often the sending machine had restarted. */
+  readonly restarts: number;
 }
 
 export class EventQueue {
@@ -50,7 +52,8 @@ export class EventQueue {
     for (const queued of this.#events) {
       bytes += queued.bytes;
       const [first = queued] = batch;
-      const fits = batch.length < countMax && bytes <= bytesMax && queued.isForParent === first.isForParent;
+      const isAlike = queued.isForParent === first.isForParent && queued.restarts === first.restarts;
+      const fits = batch.length < countMax && bytes <= bytesMax && isAlike;
       if (!fits && batch.length > 0) break;
       batch.push(queued);
     }

@@ -54,7 +54,7 @@ export class Projections {
     const schedule = (): void => this.#schedule();
     this.#runtime = runtime;
     this.#options = options;
-    const isStopping = (id: string): boolean => this.#listed?.isStopping(id) === true;
+    const isStopping = (id: string): boolean => this.isStopping(id);
     if (options.document !== undefined) this.#document = new ProjectedDocument(runtime, isStopping);
     if (options.reported !== undefined) node.on("child.reported", () => this.#childrenChanged());
     node.on("child.changed", () => this.#childrenChanged());
@@ -75,7 +75,18 @@ export class Projections {
   /** The next machine begins without the children of this one. */
   crashed(): void {
     this.#snapshot = null;
+    this.#reportedBytes = null;
     this.#listed?.clear();
+  }
+
+  /** Whether `reported` has given a state since the machine started. */
+  get hasReported(): boolean {
+    return this.#reportedBytes !== null;
+  }
+
+  /** Whether the child has left the list or is being replaced, and has not ended yet. */
+  isStopping(id: string): boolean {
+    return this.#listed?.isStopping(id) === true;
   }
 
   /** Whether the listed child with this id waits for its predecessor to end. */

@@ -1,0 +1,173 @@
+/**
+ * Delivers the changes of the children's runs to the invocations of `nodeChildren` in a node's machine.
+ *
+ * CHN1. A run's end is never merged with other news. Of its other news only the latest waits, so a busy machine gets fewer.
+ * CHN2. A run is announced before its first event, and its end waits until its last event has been answered.
+ * CHN3. The machine gets the news in slices, and never during a change of the tree.
+ * CHN4. An invocation begins with the children that run. It also gets the `done` of a declared child that has finished
+ *       while nothing listened, because such a child can finish before its parent's machine starts.
+ */
+import { runDetached } from "../../../base/async-context.js";
+import { coalesced } from "../../../base/time/turns.js";
+import { pathBelow } from "../../protocol/path.js";
+import type { ChildLink } from "../children/child-link.js";
+import { type ChildRun, ChildRuns, type ChildRunsPort } from "../children/child-runs.js";
+import type { NodeRuntime } from "../runtime.js";
+
+/** The children whose news the machine gets in one event-loop iteration. */
+const SLICE_CHILDREN = 100;
+
+/** The event that `nodeChildren` sends. Nothing checks that a child's state is a `Reported`, or its output an `Output`. */
+export interface NodeChildEvent<Reported = unknown, Output = unknown> {
+  readonly type: "node.child";
+  /** The child's id, or `pool.member` for the member of a pool. `sendToNode` takes it. */
+  readonly id: string;
+  /**
+   * - `up`: the child takes events. It is sent again when `reported` changes.
+   * - `leaving`: the child still runs, but was signalled or drains.
+   * - `done`: its machine has reached a final state.
+   * - `down`: it has ended in any other way, or is lost. A restart is `down` and then `up`.
+   */
+  readonly status: "up" | "leaving" | "down" | "done";
+  /** The latest state that this run of the child has reported; undefined before the first. */
+  readonly reported?: Reported;
+  /** With `done`, the output of the child's machine. */
+  readonly output?: Output;
+}
+
+interface News {
+  readonly run: ChildRun;
+  readonly event: NodeChildEvent;
+}
+
+interface Invocation {
+  readonly send: (event: NodeChildEvent) => void;
+  /** What was true when it began and has not been sent to it yet, by id (CHN4). */
+  readonly unsent: Map<string, NodeChildEvent>;
+}
+
+export class ChildNews implements ChildRunsPort {
+  readonly #runtime: NodeRuntime;
+  readonly #isUnlisted: (id: string) => boolean;
+  readonly #schedule: () => void;
+  readonly #invocations = new Set<Invocation>();
+  /** By id, oldest first. */
+  readonly #waiting = new Map<string, News[]>();
+  /** What a new invocation begins with, by id. */
+  readonly #current = new Map<string, NodeChildEvent>();
+
+  /** A child that the machine has taken off its list `isUnlisted`, and needs no `leaving`. */
+  constructor(runtime: NodeRuntime, isUnlisted: (id: string) => boolean) {
+    this.#runtime = runtime;
+    this.#isUnlisted = isUnlisted;
+    this.#schedule = coalesced(runtime.core.options.clock, () => runDetached(() => this.#sendSlice()));
+    const runs = new ChildRuns(this);
+    runtime.followChildren(runs);
+    for (const link of runtime.children.all()) {
+      for (const each of link.pool?.memberLinks ?? [link]) runs.review(each as ChildLink);
+    }
+  }
+
+  get path(): string {
+    return this.#runtime.core.path;
+  }
+
+  /** Adds an invocation. Returns the function that removes it. */
+  subscribe(send: Invocation["send"]): () => void {
+    const invocation = { send, unsent: new Map(this.#current) };
+    this.#invocations.add(invocation);
+    this.#schedule();
+    return () => void this.#invocations.delete(invocation);
+  }
+
+  changed(run: ChildRun): void {
+    const { id, status, reported, output } = run;
+    if (status === null) return;
+    const waiting = this.#waiting.get(id) ?? [];
+    const latest = waiting.at(-1)?.event ?? this.#current.get(id);
+    if (status === "leaving" && latest?.status === "up" && this.#isUnlisted(id)) return;
+    const event: NodeChildEvent = { type: "node.child", id, status, reported, ...(status === "done" && { output }) };
+    if (!isEnd(event) && latest?.status === status) waiting.pop(); // CHN1
+    waiting.push({ run, event });
+    this.#waiting.set(id, waiting);
+    this.#schedule();
+  }
+
+  released(): void {
+    this.#schedule();
+  }
+
+  removed(id: string): void {
+    if (this.#current.get(id)?.status === "done") this.#current.delete(id);
+  }
+
+  /** Call it before the machine gets an event from the node at this path (CHN2). */
+  sendBeforeEventOf(path: string): void {
+    const id = pathBelow(this.path, path);
+    if (id !== null && this.#hasNewsOf(id)) runDetached(() => this.#sendNewsOf(id));
+  }
+
+  #hasNewsOf(id: string): boolean {
+    if (this.#waiting.has(id)) return true;
+    for (const { unsent } of this.#invocations) if (unsent.has(id)) return true;
+    return false;
+  }
+
+  #sendSlice(): void {
+    let count = 0;
+    for (const id of this.#dueIds()) {
+      if (count++ === SLICE_CHILDREN) return this.#schedule(); // CHN3
+      this.#sendNewsOf(id);
+    }
+  }
+
+  *#dueIds(): Iterable<string> {
+    for (const invocation of this.#invocations) {
+      for (const id of invocation.unsent.keys()) if (this.#invocations.has(invocation)) yield id;
+    }
+    for (const [id, [first]] of this.#waiting) if (isDue(first)) yield id;
+  }
+
+  /** Each event may start or stop invocations. */
+  #sendNewsOf(id: string): void {
+    for (;;) {
+      for (const invocation of this.#invocations) this.#catchUp(invocation, id);
+      const waiting = this.#waiting.get(id) ?? [];
+      const [news] = waiting;
+      if (!isDue(news)) return;
+      waiting.shift();
+      if (waiting.length === 0) this.#waiting.delete(id);
+      this.#publish(news);
+    }
+  }
+
+  #catchUp(invocation: Invocation, id: string): void {
+    const event = invocation.unsent.get(id);
+    if (event === undefined) return;
+    invocation.unsent.delete(id);
+    if (isEnd(event)) this.removed(id);
+    const isOutdated = !isEnd(event) && this.#waiting.get(id)?.[0]?.event.status === event.status; // CHN1
+    if (!isOutdated) this.#send(invocation, event);
+  }
+
+  #publish({ run, event }: News): void {
+    const invocations = [...this.#invocations];
+    const isUnheardResult = event.status === "done" && invocations.length === 0 && run.link.isCurrent; // CHN4
+    if (!isEnd(event) || isUnheardResult) this.#current.set(event.id, event);
+    else this.#current.delete(event.id);
+    for (const invocation of invocations) this.#send(invocation, event);
+  }
+
+  /** The children of a stopping node end because of that stop, and its machine must not react to them. */
+  #send(invocation: Invocation, event: NodeChildEvent): void {
+    if (!this.#runtime.core.isLeaving && this.#invocations.has(invocation)) invocation.send(event);
+  }
+}
+
+function isEnd({ status }: NodeChildEvent): boolean {
+  return status === "down" || status === "done";
+}
+
+function isDue(news: News | undefined): news is News {
+  return news !== undefined && (!isEnd(news.event) || news.run.openCalls === 0); // CHN2
+}

@@ -1,0 +1,35 @@
+/** The actor logic `nodeChildren`, and its link to the node whose machine invokes it. */
+import type { AnyStateMachine, CallbackActorLogic, EventObject } from "xstate";
+import { WrongStateError } from "../../../base/errors.js";
+import { usesLogic } from "../../statechart/child-logic.js";
+import { hostedListener } from "../../statechart/logic.js";
+import type { ChildNews } from "./child-news.js";
+
+/** Set by each node that has a machine. The function makes the node's `ChildNews` at its first call. */
+export const childNewsSources = new WeakMap<object, () => ChildNews>();
+
+const verdicts = new WeakMap<AnyStateMachine, boolean>();
+
+/**
+ * Actor logic that sends its parent a `NodeChildEvent` for each child of the node that is up, and again after each change.
+ * A child's own events come between its `up` and its `down` or `done`. A pool's members appear in place of the pool.
+ *
+ * @example
+ * ```ts
+ * const lobby = setup({ actors: { nodeChildren } }).createMachine({
+ *   invoke: { src: "nodeChildren" },
+ *   on: { "node.child": { actions: ({ event }) => console.log(event.id, event.status) } },
+ * });
+ * ```
+ */
+export const nodeChildren: CallbackActorLogic<EventObject> = hostedListener((host, sendBack) => {
+  const source = childNewsSources.get(host);
+  if (source === undefined) throw new WrongStateError("nodeChildren needs a node's own machine");
+  return source().subscribe(sendBack);
+});
+
+/** Whether the machine is known, before it runs, to follow its node's children. */
+export function followsChildren(machine: AnyStateMachine): boolean {
+  if (!verdicts.has(machine)) verdicts.set(machine, usesLogic(machine, nodeChildren));
+  return verdicts.get(machine) === true;
+}
