@@ -36,6 +36,11 @@ export class ServerCloser {
     this.#server = withMethods("server", server as Server, ["close", "on"]);
   }
 
+  /** Whether there are open connections, and all of them have left HTTP. */
+  get hasOnlyUpgraded(): boolean {
+    return this.#upgraded.size > 0 && this.#sockets.size <= this.#upgraded.size;
+  }
+
   /** Tracks new connections. Returns a function that stops it. */
   track(): () => void {
     const add = (socket: Socket): void =>

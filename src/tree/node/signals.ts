@@ -1,6 +1,6 @@
 /** SIGTERM and the like: the service leaves in order instead of looking like a crash. */
 import { constants } from "node:os";
-import { withDeadline } from "../../base/async/deadline.js";
+import { type WaitOptions, withDeadline } from "../../base/async/deadline.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { surface } from "../../base/mishaps.js";
 import { callable, delay, known, list, record, withMethods } from "../../base/option-checks.js";
@@ -116,9 +116,11 @@ function raiseAgain(signal: NodeJS.Signals): void {
   process.kill(process.pid, signal);
 }
 
-/** Tells a replica, given as an application or as its node, that its process is about to end. */
+/** Tells the node's parent, and a replica, that the process is about to end. `target` is a node or an application. */
 export function announceSignal(target: object): void {
-  coreOf(nodeOf(target))?.replica?.life.signalled();
+  const core = coreOf(nodeOf(target));
+  core?.replica?.life.signalled();
+  if (core?.isClient === false) core.owner?.reporter.announceSignal();
 }
 
 function nodeOf(target: object): object {
@@ -132,6 +134,26 @@ async function prepareStop(target: object, closer: ServerCloser | undefined, bef
     await before();
   } finally {
     await closed;
+  }
+}
+
+/** A WebSocket stays open for as long as its client likes, so one that outlasts the wait is no failure. */
+async function prepareStopWithin(
+  wait: WaitOptions,
+  target: object,
+  closer: ServerCloser | undefined,
+  before: () => unknown,
+): Promise<void> {
+  let hasBeforeSucceeded = false;
+  const runBefore = async (): Promise<void> => {
+    await before();
+    hasBeforeSucceeded = true;
+  };
+  const what = "the end of before, in stopOnSignals";
+  try {
+    await withDeadline(wait, { clock: realClock, what }, () => prepareStop(target, closer, runBefore));
+  } catch (error) {
+    if (!hasBeforeSucceeded || closer?.hasOnlyUpgraded !== true) throw error;
   }
 }
 
@@ -152,10 +174,7 @@ function resolve(
   const closer = server === undefined ? undefined : new ServerCloser(server);
   callable("before", given);
   const wait = beforeTimeoutMs === undefined ? {} : { timeoutMs: delay("beforeTimeoutMs", beforeTimeoutMs) };
-  const before = (): Promise<unknown> =>
-    withDeadline(wait, { clock: realClock, what: "the end of before, in stopOnSignals" }, () =>
-      prepareStop(target, closer, given),
-    );
+  const before = (): Promise<void> => prepareStopWithin(wait, target, closer, given);
   const signals = list("signals", names).map((name, place) => toSignal(`signals[${place}]`, name));
   if (stop.timeoutMs !== undefined) delay("timeoutMs", stop.timeoutMs);
   if (stop.reason !== undefined && typeof stop.reason !== "string") {
