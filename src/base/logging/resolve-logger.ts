@@ -13,6 +13,7 @@ import { safeLine } from "./safe-text.js";
 /** The loggers that need no further wrapping, each with the level that it was made from. */
 const resolved = new WeakMap<Logger, LogLevel | undefined>();
 const byLevel = new Map<LogLevel, Logger>();
+const destinations = new WeakMap<Logger, Logger>();
 const traceLoggers = new WeakMap<Logger, () => TraceLogger | undefined>();
 
 /** @throws InvalidOptionError */
@@ -20,7 +21,14 @@ export function resolveLogger(option: Logger | LogLevel | undefined): Logger {
   if (option === undefined) return defaultLogger();
   if (typeof option === "string") return loggerAt(oneOf("logger", option, LOG_LEVELS));
   if (resolved.has(option)) return option;
-  return asResolved(safeLogger(withMethods("logger", option, ["debug", "info", "warn", "error"]), "debug"));
+  const logger = asResolved(safeLogger(withMethods("logger", option, ["debug", "info", "warn", "error"]), "debug"));
+  destinations.set(logger, option);
+  return logger;
+}
+
+/** Returns the user's own logger behind a resolved one, which is the same for all nodes that were given it. */
+export function destinationOf(logger: Logger): Logger {
+  return destinations.get(logger) ?? logger;
 }
 
 export function defaultLogger(repeats: Repeats = new Repeats(), isWanted = isPrinted): Logger {

@@ -1,6 +1,8 @@
 /** What a node does when its transport is cut off from the server, or is back. */
 import type { Subscription } from "../transport/transport.js";
+import type { NodeCore } from "./core/core.js";
 import { noteReconnection } from "./core/outages.js";
+import { isFirstToLogConnection } from "./core/process-lines.js";
 import { witnessRootConnection } from "./operating/witness.js";
 import type { NodeParts } from "./node-parts.js";
 
@@ -29,18 +31,24 @@ function connectionChanged(node: NodeParts, connected: boolean): void {
 }
 
 function tell(node: NodeParts, connected: boolean): void {
-  const { log, path, emitter, owner } = node.core;
+  const { emitter, owner } = node.core;
   // A closed transport does not come back, and the node reports it as `transport.closed`.
   const isClosed = owner === null;
-  if (connected) log.info({ event: "transport.reconnected", path }, "the transport is connected again");
-  else if (!isClosed)
-    log.warn(
-      { event: "transport.disconnected", path },
-      "the transport is disconnected; no peer is declared dead meanwhile",
-    );
+  if (connected || !isClosed) logChange(node.core, connected);
   if (node.uplink === null) witnessRootConnection(node, { connected });
   node.incidents?.tellSoon();
   emitter.emit("transport.changed", { connected });
+}
+
+function logChange(core: NodeCore, connected: boolean): void {
+  const { log, path } = core;
+  const fields = { event: connected ? "transport.reconnected" : "transport.disconnected", path };
+  const text = connected
+    ? "the transport is connected again"
+    : "the transport is disconnected; no peer is declared dead meanwhile";
+  if (!isFirstToLogConnection(core, { connected })) log.debug(fields, text);
+  else if (connected) log.info(fields, text);
+  else log.warn(fields, text);
 }
 
 /** Repeats what may have been lost in the outage. */

@@ -6,6 +6,7 @@
  */
 import { NEVER_MS } from "../../../base/time/clock.js";
 import type { NodeCore } from "../core/core.js";
+import { isFirstToLogStall } from "../core/process-lines.js";
 import type { Uplink } from "../parent/uplink.js";
 import type { Reporter } from "./reporter.js";
 
@@ -85,10 +86,10 @@ export class Lease {
     // The silence was ours: the parent gets its time to answer.
     uplink.forgive(core.now());
     const calls = core.isAutonomous ? "calls from outside its subtree" : "calls";
-    core.log.warn(
-      { event: "node.stalled", path: core.path },
-      `node ${core.path} stalled, and starts no ${calls} until its parent confirms that it was not replaced; look for a blocked event loop or a paused process`,
-    );
+    const fields = { event: "node.stalled", path: core.path };
+    const text = `node ${core.path} stalled, and starts no ${calls} until its parent confirms that it was not replaced; look for a blocked event loop or a paused process`;
+    if (isFirstToLogStall(core)) core.log.warn(fields, text);
+    else core.log.debug(fields, text);
     this.#ask();
   }
 
