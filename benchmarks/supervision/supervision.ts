@@ -11,6 +11,9 @@ const MANY = 100_000;
 /** As many machine nodes get events. */
 const MACHINES = 500;
 const OURS = "fractal-tree";
+const SMALL_CONTEXT = "parent with a context of 600 B";
+const LARGE_CONTEXT = "parent with a context of 600 kB";
+const CONTEXT_ROUNDS = 1_000;
 
 const FLAT: Goal = { of: "ratio", is: "<=", limit: 1.5, against: variantOf(OURS, FEW) };
 
@@ -25,6 +28,7 @@ export const supervision: Bench = {
   goals: {
     [`${variantOf(OURS, MANY)}, restart`]: FLAT,
     [`${variantOf(OURS, MANY)}, add and remove`]: FLAT,
+    [`${LARGE_CONTEXT}, sendParent`]: { of: "ratio", is: "<=", limit: 2, against: SMALL_CONTEXT },
   },
   notes: [
     "Times are the CPU time of the whole process, for one child or one call. The heap is what remains after a collection.",
@@ -45,17 +49,24 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
   const machines = Math.min(operations ?? MACHINES, MACHINES);
   const subjectsOf = (system: string, measureAt: (children: number) => Promise<readonly Reading[]>): Subject[] =>
     sizes.map((children) => ({ variant: variantOf(system, children), measure: () => measureAt(children) }));
+  const rounds = operations ?? CONTEXT_ROUNDS;
   await measure([
     ...subjectsOf(OURS, (children) => measureIn("tree-process.ts", children)),
     { variant: variantOf("machine nodes", machines), measure: () => measureIn("machine-process.ts", machines) },
+    { variant: SMALL_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600, rounds }) },
+    { variant: LARGE_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600_000, rounds }) },
     ...subjectsOf("XState", (children) => measureIn("xstate-process.ts", children)),
     ...(peers && hasErlang() ? subjectsOf("Erlang/OTP", measureOtp) : []),
   ]);
 }
 
-async function measureIn(module: string, children: number): Promise<readonly Reading[]> {
+function measureIn(module: string, children: number): Promise<readonly Reading[]> {
+  return measureWith(module, { children });
+}
+
+async function measureWith(module: string, input: object): Promise<readonly Reading[]> {
   // V8's memory reducer would collect the garbage of the start during the later measurements.
   const flags = ["--max-old-space-size=8192", "--no-memory-reducer"];
-  await using program = forkProgram(new URL(module, import.meta.url), { children }, flags);
+  await using program = forkProgram(new URL(module, import.meta.url), input, flags);
   return (await program.message()) as readonly Reading[];
 }
