@@ -1,5 +1,6 @@
 /** Logs the errors of handlers. The caller gets only the message, so the stack is found here. */
 import { codeOf, propertyOf, toError } from "../../../base/mishaps.js";
+import { MACHINE_SEND } from "../../protocol/machine-events.js";
 import type { NodeCore } from "../core/core.js";
 import { isRepeatedRejection } from "../core/overload.js";
 
@@ -18,6 +19,8 @@ const OVERLOAD_CODES: ReadonlySet<string> = new Set([
 
 export function logFailure(core: NodeCore, { name, id }: FailedCall, err: Error): void {
   if (isRepeatedOverload(core, name, err)) return;
+  // An event that meets the end of its machine is no failure, and its sender is told.
+  if (name === MACHINE_SEND && codeOf(err) === "MACHINE_NOT_RUNNING") return;
   core.log.error(
     { event: "handler.failed", path: core.path, name, commandId: id, err },
     `the handler of ${name} failed: ${err.message}`,

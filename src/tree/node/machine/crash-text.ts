@@ -1,0 +1,48 @@
+/** Describes what has crashed a machine. Clients of web services often reject with a record, whose text is `[object Object]`. */
+import { propertyOf, shortened, textOf } from "../../../base/mishaps.js";
+import { isSecretName, redactSecrets } from "../../../base/secrets.js";
+import { isError } from "../../protocol/stored-error.js";
+
+const FIELDS_MAX = 20;
+const FIELD_LENGTH_MAX = 200;
+/** These names are too common to count as secrets everywhere, but in a rejected request they usually hold one. */
+const SHORT_SECRET_NAME = /^(?:auth|key|pass|pin|pwd)$/i;
+
+/** The message of an error or record, or else the record's fields. */
+export function crashText(thrown: unknown): string {
+  return (hasMessage(thrown) ? null : fieldsOf(thrown)) ?? textOf(thrown);
+}
+
+/** As `crashText`, with the other fields of a record that has a message. */
+export function crashTextForLog(thrown: unknown): string {
+  const fields = hasMessage(thrown) ? fieldsOf(thrown) : null;
+  return fields === null ? crashText(thrown) : `${textOf(thrown)} ${fields}`;
+}
+
+function hasMessage(thrown: unknown): boolean {
+  return !textOf(thrown).startsWith("[object ") && textOf(thrown) !== "unknown error";
+}
+
+/** Returns a record's scalar fields as JSON, or null. Nested ones are left out, because they often hold the failed request. */
+function fieldsOf(thrown: unknown): string | null {
+  if (typeof thrown !== "object" || thrown === null || isError(thrown)) return null;
+  const fields = namesOf(thrown)
+    .filter((name) => name !== "message" && !isSecretName(name) && !SHORT_SECRET_NAME.test(name))
+    .map((name) => [shortened(name, FIELD_LENGTH_MAX), scalarOf(propertyOf(thrown, name))] as const)
+    .filter(([, value]) => value !== undefined);
+  return fields.length === 0 ? null : JSON.stringify(Object.fromEntries(fields.slice(0, FIELDS_MAX)));
+}
+
+/** A proxy may throw. */
+function namesOf(record: object): readonly string[] {
+  try {
+    return Array.isArray(record) ? [] : Object.keys(record);
+  } catch {
+    return [];
+  }
+}
+
+function scalarOf(value: unknown): unknown {
+  if (typeof value === "string") return shortened(redactSecrets(value), FIELD_LENGTH_MAX);
+  return typeof value === "number" || typeof value === "boolean" ? value : undefined;
+}
