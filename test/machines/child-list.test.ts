@@ -11,7 +11,7 @@ it("never runs an id twice at once, stops only what has changed, and ends with t
     const alive = new Map<string, unknown>();
     const stopping = new Set<string>();
     let last: Record<string, number> = {};
-    const start = (entries: readonly ListEntry[]): void => {
+    const start = (entries: Iterable<ListEntry>): void => {
       for (const entry of entries) {
         expect(alive.has(entry.id)).toBe(false);
         alive.set(entry.id, entry.args);
@@ -30,7 +30,7 @@ it("never runs an id twice at once, stops only what has changed, and ends with t
         expect(alive.get(stopped)).not.toBe(wanted[stopped]);
         stopping.add(stopped);
       }
-      start(changes.start);
+      start(list.takeStartable());
     };
     for (const each of steps) {
       if (typeof each === "string") end(each);
@@ -45,8 +45,9 @@ it("never runs an id twice at once, stops only what has changed, and ends with t
 it("offers a rejected entry again, and does not stop it", () => {
   const list = new ChildList(Object.is);
   list.update(new Map([["a", { id: "a" }]]));
+  expect([...list.takeStartable()]).toEqual([{ id: "a" }]);
   list.rejected("a");
-  expect(list.takeStartable()).toEqual([{ id: "a" }]);
+  expect([...list.takeStartable()]).toEqual([{ id: "a" }]);
   list.rejected("a");
-  expect(list.update(new Map())).toEqual({ stop: [], start: [] });
+  expect(list.update(new Map())).toEqual({ stop: [], replaced: [] });
 });

@@ -12,6 +12,8 @@ export interface CallContent extends Pick<Call, "name" | "input" | "meta"> {
   /** Monotonic time after which it is not sent: a relay must tell its caller so in time. @default its deadline */
   readonly sendUntilMs?: number;
   readonly idempotent: boolean;
+  /** This node sends it again after `OVERLOADED`. Absent if the call is only passed on. */
+  readonly waitsForRoom?: boolean;
   readonly minSyncVersion: number;
   /** With the caller's path from the root. Null: this node made the call, and none led to it. */
   readonly origin: Origin | null;

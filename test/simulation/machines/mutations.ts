@@ -19,10 +19,10 @@ const OF_EVENTS = [
     find: "this.#queues.get(path) ?? this.#open(path)",
     replace: "this.#open(path)",
   }),
-  known("event-misses-successor", "an event for the successor of a finished child finds no target", {
-    file: "src/tree/node/machine/listed-children.ts",
-    find: "[...start, ...this.#list.takeStartable()]",
-    replace: "start",
+  known("event-misses-successor", "an event for a successor is sent before that child has started", {
+    file: OUTBOX,
+    find: 'queue.addressee?.state === "coming"',
+    replace: "false",
   }),
   known("event-awaits-unknown", "an event waits for a target that the tree does not know", {
     file: OUTBOX,
@@ -34,7 +34,7 @@ const OF_EVENTS = [
 const OF_LISTS = [
   known("args-ignored", "a child whose args have changed keeps running", {
     file: CHILD_LIST,
-    find: " || !this.#areEqual(entry.args, args)",
+    find: " && this.#areEqual(started.args, args)",
     replace: "",
   }),
   {

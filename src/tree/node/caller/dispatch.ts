@@ -3,7 +3,7 @@
  */
 import { nextBackoffMs } from "../../../../machines/supervision/backoff.js";
 import { CANCELLED, CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call-entry.js";
-import { type CallSink, type Outcome, refused, uncompleted, withoutCertainty } from "../../calls/call.js";
+import { type CallSink, type Outcome, refused, uncompleted, UNLISTED, withoutCertainty } from "../../calls/call.js";
 import { crashesIn } from "../../calls/crashes.js";
 import { CommandError, type CommandErrorCode } from "../../../base/errors.js";
 import { callListener } from "../../../base/mishaps.js";
@@ -144,6 +144,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
 
   /** As `start`, when the caller itself hands the call to its link. */
   startHandedOver(): void {
+    this.#way.reserve?.(this, this.path);
     this.#isStarted = true;
   }
 
@@ -226,13 +227,14 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     this.#retryLater(refusal);
   }
 
-  #mayRetry({ status, code }: Outcome): boolean {
+  #mayRetry({ status, code, handlerCode }: Outcome): boolean {
     const { idempotent, retry } = this.content;
     const { core } = this.#port;
     if (!idempotent || (status !== "notStarted" && status !== "unknown") || core.isOver) return false;
     if (core.isLeaving && code === "UNAVAILABLE") return false;
     // It found no room in our own queue: what came later would overtake it.
     if (code === "OVERLOADED" && this.attempts === 0) return false;
+    if (handlerCode === UNLISTED) return false;
     // One that joined and left is unknown until it joins again.
     const isRetryable = RETRYABLE.has(code) || (code === "UNKNOWN_CHILD" && this.attempts > 0);
     if (!isRetryable || this.attempts >= retry.attemptsMax) return false;
@@ -248,6 +250,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
 
   /** Others wait for the same target to take them: it waits behind them. */
   #queueUp(): void {
+    this.#way.reserve?.(this, this.path);
     if (this.content.waitsForRoom || this.#port.retries.hasRoom(this.#line)) this.#retryLater(BEHIND_OTHERS);
     else this.#finish(refused("OVERLOADED", "too many calls wait to be sent again"));
   }
@@ -315,7 +318,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
       path: this.#address,
       name: this.content.name,
       commandId: this.content.key ?? this.id,
-      handlerCode: code === "EXECUTOR_LOST" ? "" : handlerCode,
+      handlerCode: code === "EXECUTOR_LOST" || code === "UNKNOWN_CHILD" ? "" : handlerCode,
       retryable,
       // The id of a missing child is for routing; `details` is what a handler tells.
       details: code === "UNKNOWN_CHILD" ? undefined : this.#decodeDetails(details),

@@ -21,6 +21,7 @@ import type { Carried, FrameLetter } from "../../session/frame-letter.js";
 import { randomId } from "../../../base/time/clock.js";
 import type { Letter, Route, Subscription } from "../../transport/transport.js";
 import type { Logger, ResolvedNodeOptions } from "../options/options.js";
+import type { ChildListing } from "./child-listing.js";
 import { NodeEmitter } from "./events.js";
 import { KeepingLogger, type KeptEvent } from "./last-events.js";
 import type { ReplicaContext } from "./replica-context.js";
@@ -94,6 +95,8 @@ export class NodeCore {
   isOver = false;
   /** For calls that wait: a child with this id is ready, or the parent is there, whose id is empty. */
   onReady: ((id: string) => void) | null = null;
+  /** Null unless the node's machine lists children. */
+  listing: ChildListing | null = null;
   /** Null unless the node is the member of a replica. */
   replica: ReplicaContext | null = null;
   /** Why the node's owner has stopped it after a failure, such as a full disk. Rejected calls name it. */

@@ -1,5 +1,6 @@
 /** The events that wait for one target node, oldest first. Each target has its own bounds, so an absent one blocks no other. */
 import type { AnyEventObject } from "xstate";
+import type { Addressee } from "./addressee.js";
 
 const EVENTS_MAX = 10_000;
 const BYTES_MAX = 64 * 1_024 * 1_024;
@@ -11,6 +12,8 @@ export interface QueuedEvent {
   readonly bytes: number;
   /** When it stops waiting for its target. */
   readonly untilMs: number;
+  /** Set if the target is a listed child, or is below one. */
+  readonly addressee: Addressee | undefined;
   /** It comes from `sendParent`. */
   readonly isForParent: boolean;
   /** How often the sending machine had restarted. */
@@ -36,11 +39,17 @@ export class EventQueue {
     return this.#events.length;
   }
 
+  /** The addressee of the oldest event. */
+  get addressee(): Addressee | undefined {
+    return this.#events[0]?.addressee;
+  }
+
   /** Returns false if the queue is full. */
   add(queued: QueuedEvent): boolean {
     if (this.#events.length >= EVENTS_MAX || this.#bytes >= BYTES_MAX) return false;
     this.#events.push(queued);
     this.#bytes += queued.bytes;
+    if (queued.addressee !== undefined) queued.addressee.eventCount++;
     return true;
   }
 
@@ -52,8 +61,7 @@ export class EventQueue {
     for (const queued of this.#events) {
       bytes += queued.bytes;
       const [first = queued] = batch;
-      const isAlike = queued.isForParent === first.isForParent && queued.restarts === first.restarts;
-      const fits = batch.length < countMax && bytes <= bytesMax && isAlike;
+      const fits = batch.length < countMax && bytes <= bytesMax && areAlike(queued, first);
       if (!fits && batch.length > 0) break;
       batch.push(queued);
     }
@@ -63,13 +71,29 @@ export class EventQueue {
   /** Removes the oldest events, and returns them. */
   take(count: number): readonly QueuedEvent[] {
     const taken = this.#events.splice(0, count);
-    for (const { bytes } of taken) this.#bytes -= bytes;
+    for (const { bytes, addressee } of taken) {
+      this.#bytes -= bytes;
+      if (addressee !== undefined) addressee.eventCount--;
+    }
     return taken;
+  }
+
+  /** Removes the oldest events as far as their addressees are gone, and returns them. */
+  takeOrphaned(): readonly QueuedEvent[] {
+    return this.#takeBefore(({ addressee }) => addressee?.state !== "gone");
   }
 
   /** Removes the events whose wait ends by this time, and returns them. */
   takeExpired(atMs: number): readonly QueuedEvent[] {
-    const firstValid = this.#events.findIndex(({ untilMs }) => untilMs > atMs);
+    return this.#takeBefore(({ untilMs }) => untilMs > atMs);
+  }
+
+  #takeBefore(isValid: (queued: QueuedEvent) => boolean): readonly QueuedEvent[] {
+    const firstValid = this.#events.findIndex(isValid);
     return this.take(firstValid === -1 ? this.size : firstValid);
   }
+}
+
+function areAlike(one: QueuedEvent, other: QueuedEvent): boolean {
+  return one.isForParent === other.isForParent && one.restarts === other.restarts && one.addressee === other.addressee;
 }

@@ -3,39 +3,60 @@
  *
  * LCH1. A bad entry is a problem of its own, and the other entries are started all the same.
  * LCH2. The same array as before is not read again, so a step costs the same among any number of children.
- * LCH3. A child that leaves the list first gets the events that wait for it, for up to a second.
+ * LCH3. A child that leaves the list or is replaced first gets the events that wait for it, for up to a second.
+ * LCH4. A long list starts in slices. Children for which calls or events wait come first.
  */
-import { isDeepStrictEqual } from "node:util";
 import { ChildList, type ListEntry } from "../../../../machines/supervision/child-list.js";
-import { InvalidOptionError } from "../../../base/errors.js";
+import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
 import { textOf } from "../../../base/mishaps.js";
-import { list, record } from "../../../base/option-checks.js";
-import { assertToken } from "../../protocol/path.js";
+import { list } from "../../../base/option-checks.js";
 import { untilTrue } from "../ending/shutdown.js";
-import { assertDynamicChild } from "../options/child-options.js";
 import type { NodeRuntime } from "../runtime.js";
+import { Addressee } from "./addressee.js";
+import { areEqual, EntryFinder, readEntries } from "./list-entries.js";
+import { UnstableArgs } from "./unstable-args.js";
 
 const LAST_EVENTS_MS = 1_000;
+/** The children that one call of `follow` starts. */
+const SLICE_CHILDREN = 50;
 
 export interface ListedChildrenPort {
   readonly runtime: NodeRuntime;
-  /** Whether events of the machine wait for this path. */
-  hasEventsFor(path: string): boolean;
-  /** Asks for another call of `follow`. */
+  /** Asks for another run of the projections. */
   schedule(): void;
+  /** Asks for another call of `follow` in the next event-loop iteration. */
+  scheduleSlice(): void;
+  /** Runs the user's function once more for the present snapshot. */
+  repeat(): unknown;
 }
 
 export class ListedChildren {
   readonly #port: ListedChildrenPort;
   readonly #list = new ChildList(areEqual);
+  readonly #unstable: UnstableArgs;
   /** The declarations of the started entries. They tell those from a later child of `startChild` with the same id. */
   readonly #specs = new Map<string, unknown>();
+  readonly #started = new Map<string, Addressee>();
+  /** The entries that have not been started, and were sent an event or a call. */
+  readonly #awaited = new Map<string, Addressee>();
+  /** Why the supervisor has not accepted entries, by id. */
+  readonly #rejections = new Map<string, unknown>();
   #lastResult: unknown = null;
+  /** For the latest result that has not been followed. */
+  #finder: EntryFinder | null = null;
+  /** The latest result that `glance` has read since a child ended. */
+  #glanced: unknown = null;
   /** Why entries of the last list are invalid. */
   #errors: readonly unknown[] = [];
 
   constructor(port: ListedChildrenPort) {
     this.#port = port;
+    this.#unstable = new UnstableArgs(port.runtime.core);
+  }
+
+  /** Whether the lists of single steps matter, because a listed child has ended. */
+  get hasEnded(): boolean {
+    return this.#list.hasEnded;
   }
 
   /** Whether the child with this id comes from the list. */
@@ -48,102 +69,173 @@ export class ListedChildren {
     return this.#list.isStopping(id);
   }
 
-  isBeingReplaced(id: string): boolean {
-    return this.#list.isBeingReplaced(id);
+  /**
+   * Returns the child that a result of the user's function lists under this id, or else the one that was listed last and
+   * has not gone. The result need not have been followed. Without a valid one, the last list counts.
+   */
+  addresseeOf(id: string, result: unknown): Addressee | undefined {
+    const entry = this.#find(id, result);
+    const awaited = this.#awaited.get(id);
+    if (entry === undefined || this.#rejections.has(id)) return awaited ?? this.#started.get(id);
+    if (this.#list.isStarted(entry)) return this.#started.get(id);
+    if (awaited !== undefined && areEqual(awaited.args, entry.args)) return awaited;
+    const addressee = new Addressee(id, entry.args);
+    this.#awaited.set(id, addressee);
+    awaited?.become("gone");
+    return addressee;
   }
 
-  /** Takes the result of the user's function. @throws for bad entries, after it has handled the others (LCH1) */
-  follow(result: unknown): void {
-    const isSame = result === this.#lastResult && Array.isArray(result); // LCH2
-    const startable = isSame ? this.#list.takeStartable() : this.#update(result);
-    const errors = [...this.#errors, ...startable.flatMap((entry) => this.#start(entry))];
+  /** As `addresseeOf`, when no more entries will start. */
+  startedAddressee(id: string): Addressee | undefined {
+    return this.#started.get(id);
+  }
+
+  /** Takes the result for a single step, and looks in it only for the children that have ended. */
+  glance(result: unknown): void {
+    const isRead = result === this.#lastResult || result === this.#glanced; // LCH2
+    this.#glanced = result;
+    if (!isRead) this.#list.glance((id) => this.#find(id, result));
+  }
+
+  /** The child has finished, has lost its session, or is being terminated. */
+  ending(id: string): void {
+    if (this.has(id)) this.#ended(id);
+  }
+
+  /** Call it for each decision of the supervisor. */
+  decided({ id, decision }: SupervisionDecision): void {
+    if (decision === "finished" || decision === "terminated") this.#ended(id);
+    else if (REVIVALS.has(decision) && this.has(id)) this.#list.revived(id);
+    if (decision !== "started") this.#started.get(id)?.become("present");
+  }
+
+  /**
+   * Stops what the user's function no longer lists, and starts a slice of the rest.
+   *
+   * @throws what that function throws, and for bad entries, after it has handled the others (LCH1)
+   */
+  follow(resultOf: () => unknown): void {
+    const failures: unknown[] = [];
+    try {
+      this.#update(resultOf());
+    } catch (error) {
+      failures.push(error);
+    }
+    this.#dismissAwaited((addressee) => !this.#isListed(addressee));
+    this.#startSlice();
+    const errors = [...failures, ...this.#errors, ...this.#rejections.values()];
     if (errors.length === 1) throw errors[0];
     if (errors.length > 1) throw new AggregateError(errors, `${textOf(errors[0])} (and ${errors.length - 1} more)`);
   }
 
   /** Stops all listed children. */
   clear(): void {
-    this.follow([]);
+    this.follow(() => []);
   }
 
-  /** Stops what is no longer listed, and returns the entries to start. */
-  #update(result: unknown): readonly ListEntry[] {
+  /** No more entries will start, so nothing may wait for one. */
+  halt(): void {
+    this.#dismissAwaited(() => true);
+  }
+
+  #ended(id: string): void {
+    this.#list.ended(id);
+    this.#glanced = null;
+  }
+
+  #find(id: string, result: unknown): ListEntry | undefined {
+    if (result === this.#lastResult || !Array.isArray(result)) return this.#list.entry(id); // LCH2
+    if (this.#finder?.result !== result) this.#finder = new EntryFinder(result);
+    return this.#finder.find(id);
+  }
+
+  #update(result: unknown): void {
+    this.#finder = null;
+    this.#glanced = null;
+    if (result === this.#lastResult && Array.isArray(result) && !this.#list.hasRemovals) return; // LCH2
     const { entries, errors } = readEntries(list("its result", result as readonly unknown[]));
     this.#lastResult = result;
     this.#errors = errors;
-    const { stop, start } = this.#list.update(entries);
+    for (const id of this.#rejections.keys()) if (!entries.has(id)) this.#rejections.delete(id);
+    const { stop, replaced } = this.#list.update(entries);
     for (const id of stop) void this.#stop(id);
-    // A predecessor that has finished is gone at once, and events for its successor must find that one.
-    return [...start, ...this.#list.takeStartable()];
+    this.#noteReplaced(replaced);
   }
 
-  /** Returns the error, if there is one. */
-  #start(entry: ListEntry): readonly unknown[] {
-    const { operations, owned } = this.#port.runtime;
-    try {
-      operations.startListed(entry);
-      this.#specs.set(entry.id, owned.spec(entry.id));
-      return [];
-    } catch (error) {
-      this.#list.rejected(entry.id);
-      return [error];
+  #noteReplaced(replaced: readonly ListEntry[]): void {
+    let repeated: EntryFinder | undefined;
+    for (const former of replaced) {
+      this.#unstable.replaced(former, this.#list.entry(former.id) as ListEntry, () => {
+        repeated ??= new EntryFinder(list("its result", this.#port.repeat() as readonly unknown[]));
+        return repeated.find(former.id);
+      });
     }
   }
 
+  /** A later step may have removed or changed an entry before it could start. */
+  #isListed({ id, args }: Addressee): boolean {
+    const entry = this.#list.entry(id);
+    return entry !== undefined && !this.#list.isStarted(entry) && areEqual(entry.args, args);
+  }
+
+  #dismissAwaited(isDismissed: (addressee: Addressee) => boolean): void {
+    const dismissed = [...this.#awaited.values()].filter(isDismissed);
+    for (const { id } of dismissed) this.#awaited.delete(id);
+    for (const addressee of dismissed) addressee.become("gone");
+  }
+
+  /** Rejected entries take no room in a slice, or they could keep the others out for ever (LCH1, LCH4). */
+  #startSlice(): void {
+    const called = [...this.#awaited.values()].filter(({ callCount }) => callCount > 0).map(({ id }) => id);
+    const preferred = [...called, ...this.#awaited.keys()];
+    const rejected: string[] = [];
+    let room = SLICE_CHILDREN;
+    for (const entry of this.#list.takeStartable(preferred)) {
+      if (this.#start(entry)) room--;
+      else rejected.push(entry.id);
+      if (room === 0) break;
+    }
+    for (const id of rejected) this.#list.rejected(id);
+    if (room === 0) this.#port.scheduleSlice();
+  }
+
+  /** Returns whether the supervisor has accepted the entry. */
+  #start(entry: ListEntry): boolean {
+    const { operations, owned } = this.#port.runtime;
+    const { id, args } = entry;
+    const addressee = this.#awaited.get(id) ?? new Addressee(id, args);
+    this.#awaited.delete(id);
+    this.#rejections.delete(id);
+    this.#started.set(id, addressee);
+    try {
+      operations.startListed(entry);
+      this.#specs.set(id, owned.spec(id));
+    } catch (error) {
+      this.#started.delete(id);
+      this.#rejections.set(id, error);
+    }
+    const isAccepted = this.#started.has(id);
+    // A rejected id may be that of a declared child, and a singleton may stand by for ever.
+    if (!isAccepted || owned.isSingleton(id)) addressee.become("present");
+    return isAccepted;
+  }
+
   async #stop(id: string): Promise<void> {
-    const { core, owned } = this.#port.runtime;
-    const path = `${core.path}.${id}`;
-    const mayStop = (): boolean => this.#list.isListed(id) || !this.#port.hasEventsFor(path);
+    const { core, children, owned } = this.#port.runtime;
+    const addressee = this.#started.get(id) as Addressee;
+    const mayStop = (): boolean =>
+      addressee.eventCount === 0 || !this.has(id) || children.get(id)?.hasFinished === true;
     const untilMs = core.now() + LAST_EVENTS_MS;
     if (!mayStop()) await untilTrue(core, mayStop, { deadlineAtMs: () => untilMs, wait: core.wait.bind(core) }); // LCH3
     if (this.has(id)) await owned.supervision.terminate(id);
     this.#specs.delete(id);
+    this.#started.delete(id);
     this.#list.gone(id);
+    if (this.#list.entry(id) === undefined) this.#unstable.forget(id);
+    addressee.become("gone");
     this.#port.schedule();
   }
 }
 
-interface Entries {
-  readonly entries: ReadonlyMap<string, ListEntry>;
-  readonly errors: readonly unknown[];
-}
-
-/** Of several entries with one id, the first counts. */
-function readEntries(result: readonly unknown[]): Entries {
-  const entries = new Map<string, ListEntry>();
-  const errors: unknown[] = [];
-  for (const given of result) {
-    try {
-      const entry = checkEntry(given);
-      const first = entries.get(entry.id);
-      if (first === undefined) entries.set(entry.id, entry);
-      else if (!areEqual(first.args, entry.args)) throw new InvalidOptionError("child.id", entry.id, "listed once");
-    } catch (error) {
-      errors.push(error);
-    }
-  }
-  return { entries, errors };
-}
-
-/** @throws InvalidOptionError, InvalidPathError */
-function checkEntry(given: unknown): ListEntry {
-  const entry = record("child", given as ListEntry);
-  assertDynamicChild(entry);
-  assertToken("child.id", entry.id);
-  return entry;
-}
-
-/** Most args are flat, and a deep comparison of hundreds would take a millisecond at each step. */
-function areEqual(one: unknown, other: unknown): boolean {
-  return Object.is(one, other) || isFlatCopy(one, other) || isDeepStrictEqual(one, other);
-}
-
-function isFlatCopy(one: unknown, other: unknown): boolean {
-  if (!isPlain(one) || !isPlain(other)) return false;
-  const keys = Object.keys(one);
-  return keys.length === Object.keys(other).length && keys.every((key) => key in other && one[key] === other[key]);
-}
-
-function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
-}
+/** The decisions by which a child goes on after an end. */
+const REVIVALS: ReadonlySet<string> = new Set(["restarting", "cooling", "started", "adopted"]);

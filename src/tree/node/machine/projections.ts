@@ -7,15 +7,22 @@
  * MPR3. The list comes first, so that no document is made for a child that has left it. A new child connects only
  *       afterwards, and so finds its own.
  * MPR4. `children` runs once for each snapshot. Args that never compare equal, such as a new function, would otherwise
- *       replace their child for ever, because each replacement runs the projections again.
+ *       replace their child for ever, because each replacement runs the projections again. Only the search for
+ *       such args runs it a second time. It never gets a former snapshot, whose context may have been changed in place.
+ * MPR5. `children` also runs within an iteration: for a step after which a child is sent an event or a call, and for each
+ *       step while a listed child has ended. Only those children's entries are read then.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { runDetached } from "../../../base/async-context.js";
 import { InvalidOptionError } from "../../../base/errors.js";
 import { textOf } from "../../../base/mishaps.js";
+import { coalesced } from "../../../base/time/turns.js";
+import { pathBelow } from "../../protocol/path.js";
 import { encodeKept } from "../../protocol/payload.js";
 import type { Node } from "../node.js";
 import type { NodeRuntime } from "../runtime.js";
+import type { Addressee } from "./addressee.js";
+import { ListedCalls } from "./listed-calls.js";
 import { ListedChildren } from "./listed-children.js";
 import type { ProjectionOptions, ReportingChild } from "./options.js";
 import { ProjectedDocument } from "./projected-document.js";
@@ -28,12 +35,14 @@ const CHILDREN_DELAY_MS = 50;
 export interface ProjectionsPort {
   readonly node: Node;
   readonly runtime: NodeRuntime;
-  readonly hasEventsFor: (path: string) => boolean;
+  /** The machine's snapshot. While the effects of a step run, it is newer than the one that `stepped` was given. */
+  readonly current: () => AnyMachineSnapshot | undefined;
 }
 
 export class Projections {
   readonly #runtime: NodeRuntime;
   readonly #options: ProjectionOptions;
+  readonly #current: ProjectionsPort["current"];
   readonly #listed: ListedChildren | null = null;
   readonly #resting: RestingChildren | null = null;
   readonly #document: ProjectedDocument | null = null;
@@ -50,25 +59,43 @@ export class Projections {
   /** Why projections have failed, by their names. */
   #failures: Map<string, string> | null = null;
 
-  constructor({ node, runtime, hasEventsFor }: ProjectionsPort, options: ProjectionOptions) {
+  constructor({ node, runtime, current }: ProjectionsPort, options: ProjectionOptions) {
     const schedule = (): void => this.#schedule();
     this.#runtime = runtime;
     this.#options = options;
+    this.#current = current;
     const isStopping = (id: string): boolean => this.isStopping(id);
     if (options.document !== undefined) this.#document = new ProjectedDocument(runtime, isStopping);
     if (options.reported !== undefined) node.on("child.reported", () => this.#childrenChanged());
     node.on("child.changed", () => this.#childrenChanged());
     if (options.children === undefined) return;
-    this.#listed = new ListedChildren({ runtime, hasEventsFor, schedule });
+    this.#listed = this.#newListed();
     this.#resting = new RestingChildren(runtime.core, schedule);
     node.on("state.changed", schedule);
     node.on("supervision.decided", (decision) => {
       if (this.#listed?.has(decision.id) === true) this.#resting?.decided(decision);
+      this.#listed?.decided(decision);
     });
+  }
+
+  #newListed(): ListedChildren {
+    const { core } = this.#runtime;
+    const listed = new ListedChildren({
+      runtime: this.#runtime,
+      schedule: () => this.#schedule(),
+      scheduleSlice: coalesced(core.options.clock, () => runDetached(() => this.#startSlice())),
+      repeat: () => this.#snapshot && this.#options.children?.(this.#snapshot),
+    });
+    core.listing = {
+      calls: new ListedCalls(core, (id) => this.addresseeOf(id)),
+      ending: (path) => listed.ending(pathBelow(core.path, path) ?? ""),
+    };
+    return listed;
   }
 
   stepped(snapshot: AnyMachineSnapshot): void {
     this.#snapshot = snapshot;
+    if (this.#listed?.hasEnded === true && this.#mayList(snapshot)) this.#listed.glance(this.#tryListOf(snapshot)); // MPR5
     this.#schedule();
   }
 
@@ -89,9 +116,12 @@ export class Projections {
     return this.#listed?.isStopping(id) === true;
   }
 
-  /** Whether the listed child with this id waits for its predecessor to end. */
-  isBeingReplaced(id: string): boolean {
-    return this.#listed?.isBeingReplaced(id) === true;
+  /** The listed child for which an event or a call to this id is meant now (MPR5). */
+  addresseeOf(id: string): Addressee | undefined {
+    if (this.#listed === null || id === "") return undefined;
+    const snapshot = this.#current();
+    if (snapshot === undefined || !this.#mayList(snapshot)) return this.#listed.startedAddressee(id);
+    return this.#listed.addresseeOf(id, this.#tryListOf(snapshot));
   }
 
   /** Call it before events are sent to this child, so that they do not overtake the child's document. */
@@ -107,14 +137,41 @@ export class Projections {
     this.#isDue = false;
     const snapshot = this.#snapshot;
     if (snapshot === null || this.#runtime.core.isOver) return;
-    const { children, document, reported, trouble } = this.#options;
-    const startsChildren = snapshot.status === "active" && this.#runtime.isRunning;
-    if (children && startsChildren) this.#attempt("children", () => this.#listed?.follow(this.#listOf(snapshot)));
+    const { document, reported, trouble } = this.#options;
+    this.#followList(snapshot);
     if (document) this.#attempt("document", () => this.#document?.follow(synchronous(document(snapshot)))); // MPR3
     if (reported)
       this.#attempt("reported", () => this.#report(synchronous(reported(snapshot, this.#reportingChildren()))));
     if (trouble) this.#attempt("trouble", () => this.#noteTrouble(synchronous(trouble(snapshot))));
     this.#showTroubles();
+  }
+
+  /** Whether the list of this snapshot is followed, now or once the node has recovered. */
+  #mayList(snapshot: AnyMachineSnapshot): boolean {
+    return snapshot.status === "active" && this.#runtime.phase === "running";
+  }
+
+  #followList(snapshot: AnyMachineSnapshot): void {
+    const listed = this.#listed;
+    if (listed === null) return;
+    if (!this.#mayList(snapshot)) return listed.halt();
+    if (this.#runtime.isRunning) this.#attempt("children", () => listed.follow(() => this.#listOf(snapshot)));
+  }
+
+  /** The other projections look at all children, so they do not run for each slice. A run that is due starts one too. */
+  #startSlice(): void {
+    if (this.#isDue || this.#snapshot === null || this.#runtime.core.isOver) return;
+    this.#followList(this.#snapshot);
+    this.#showTroubles();
+  }
+
+  /** Returns null if the user's function throws, which `flush` reports. */
+  #tryListOf(snapshot: AnyMachineSnapshot): unknown {
+    try {
+      return this.#listOf(snapshot);
+    } catch {
+      return null;
+    }
   }
 
   #listOf(snapshot: AnyMachineSnapshot): unknown {

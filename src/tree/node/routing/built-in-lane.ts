@@ -90,6 +90,12 @@ export class BuiltInLane implements Way, DeadlinesPort {
   }
 
   submit(call: OutgoingCall, target: string): void {
+    const { listing } = this.#port.core;
+    if (listing === null || call.content.name !== FOLLOW_MACHINE) this.#route(call, target);
+    else listing.calls.submit(call, target, () => this.#route(call, target));
+  }
+
+  #route(call: OutgoingCall, target: string): void {
     const entry = this.#admit(call);
     if (entry === null) return;
     const child = this.#childAnsweredFor(call.content.name, target);
@@ -125,6 +131,7 @@ export class BuiltInLane implements Way, DeadlinesPort {
 
   /** Returns whether the call is one of this lane. */
   cancel(id: string, _target: string, sink: CallSink): boolean {
+    if (this.#port.core.listing?.calls.cancel(id, sink) === true) return true;
     const entry = this.#calls.get(id);
     if (entry?.call.sink !== sink) return false;
     this.#giveUp(entry, CANCELLED);

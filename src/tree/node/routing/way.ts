@@ -6,6 +6,8 @@ import type { CallSink } from "../../calls/call.js";
 export interface Way {
   /** `target` is as `Destination` has it. */
   submit(call: OutgoingCall, target: string): void;
+  /** Takes note of a call that is made now, and may be submitted later. */
+  reserve?(call: OutgoingCall, target: string): void;
   cancel(id: string, target: string, sink: CallSink): void;
 }
 

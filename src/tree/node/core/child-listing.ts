@@ -1,0 +1,21 @@
+/** What the other parts of a node tell and ask the list of its machine's children. Only a node with such a list has one. */
+import type { OutgoingCall } from "../../calls/call-entry.js";
+import type { CallSink, Outcome } from "../../calls/call.js";
+
+export interface ChildListing {
+  readonly calls: ListedCallGate;
+  /** The node at this path has finished, has lost its session, or is being terminated. */
+  ending(path: string): void;
+}
+
+/** Keeps each call with the listed child that it is for. A `target` is a path below the node. */
+export interface ListedCallGate {
+  /** Calls `send` once the call's child has started, or rejects the call if that child is gone. */
+  submit(call: OutgoingCall, target: string, send: () => void): void;
+  /** Notes the child of a call that its caller may submit later. */
+  reserve(call: OutgoingCall, target: string): void;
+  /** Returns whether the call was waiting for its child. */
+  cancel(id: string, sink: CallSink): boolean;
+  /** Takes the outcome of a call that the node has passed on. */
+  answered(id: string, outcome: Outcome): void;
+}

@@ -1,0 +1,73 @@
+/** Reads and compares the entries that `machineOptions.children` returns. */
+import { isDeepStrictEqual } from "node:util";
+import type { ListEntry } from "../../../../machines/supervision/child-list.js";
+import { InvalidOptionError } from "../../../base/errors.js";
+import { record } from "../../../base/option-checks.js";
+import { assertToken } from "../../protocol/path.js";
+import { assertDynamicChild } from "../options/child-options.js";
+
+/** An index costs about as much as this many searches. */
+const SEARCHES_MAX = 16;
+
+/** Finds entries in a result without checking it. Most steps ask for one child, so the index is made only for many. */
+export class EntryFinder {
+  readonly result: readonly (ListEntry | null | undefined)[];
+  #searches = 0;
+  #byId: Map<unknown, ListEntry | null | undefined> | null = null;
+
+  constructor(result: readonly unknown[]) {
+    this.result = result as EntryFinder["result"];
+  }
+
+  find(id: string): ListEntry | undefined {
+    this.#searches++;
+    if (this.#searches <= SEARCHES_MAX) return this.result.find((entry) => entry?.id === id) ?? undefined;
+    this.#byId ??= new Map(this.result.toReversed().map((entry) => [entry?.id, entry]));
+    return this.#byId.get(id) ?? undefined;
+  }
+}
+
+interface Entries {
+  readonly entries: ReadonlyMap<string, ListEntry>;
+  readonly errors: readonly unknown[];
+}
+
+/** Of several entries with one id, the first counts. */
+export function readEntries(result: readonly unknown[]): Entries {
+  const entries = new Map<string, ListEntry>();
+  const errors: unknown[] = [];
+  for (const given of result) {
+    try {
+      const entry = checkEntry(given);
+      const first = entries.get(entry.id);
+      if (first === undefined) entries.set(entry.id, entry);
+      else if (!areEqual(first.args, entry.args)) throw new InvalidOptionError("child.id", entry.id, "listed once");
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  return { entries, errors };
+}
+
+/** @throws InvalidOptionError, InvalidPathError */
+function checkEntry(given: unknown): ListEntry {
+  const entry = record("child", given as ListEntry);
+  assertDynamicChild(entry);
+  assertToken("child.id", entry.id);
+  return entry;
+}
+
+/** Most args are flat, and a deep comparison of hundreds would take a millisecond at each step. */
+export function areEqual(one: unknown, other: unknown): boolean {
+  return Object.is(one, other) || isFlatCopy(one, other) || isDeepStrictEqual(one, other);
+}
+
+function isFlatCopy(one: unknown, other: unknown): boolean {
+  if (!isPlain(one) || !isPlain(other)) return false;
+  const keys = Object.keys(one);
+  return keys.length === Object.keys(other).length && keys.every((key) => key in other && one[key] === other[key]);
+}
+
+export function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+}

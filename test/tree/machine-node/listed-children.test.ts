@@ -1,0 +1,226 @@
+/** Which child of a changing list gets an event or a call, and when a child starts. */
+import { describe, expect, it } from "vitest";
+import { type AnyEventObject, createMachine, sendParent } from "xstate";
+import { createNode, machineAt, type MachineOptions, nodeChildren, nodeOf } from "../../../src/index.js";
+import { puppet, stage } from "./stage.js";
+
+const named = (...ids: string[]) => ids.map((id) => ({ id, args: id }));
+const round = (args: string) => [{ id: "a", args }];
+const PING = { to: "a", events: [{ type: "ping" }] };
+
+/**
+ * `top.hq` lists `context.list`, and `top` and `top.hq.near` can call through it. A listed child answers `name` with its
+ * args. It never answers `stall` if it is called `first`, and takes 2 s to start if it is called `slow`.
+ */
+async function lister(machineOptions: MachineOptions = {}, machine = puppet({ list: [] })) {
+  const all = stage();
+  const { world, logger } = all;
+  const lives: string[] = [];
+  const top = all.add("top");
+  const hq = world.process("top.hq", (here) => {
+    const { clock } = here;
+    const start = async ({ path, transport, args }: { path: string; transport: never; args: unknown }) => {
+      if (args === "slow") await new Promise<void>((resolve) => clock.setTimeout(resolve, 2_000));
+      const note = (what: string) => () => void lives.push(`${what} ${String(args)}`);
+      const on = { finish: "off", end: "gone", ping: { actions: note("ping") } };
+      const off = { type: "final", entry: sendParent({ type: "over" }) };
+      const states = { on: { on }, off, gone: { type: "final" } };
+      const own = createMachine({ entry: note("start"), initial: "on", states } as never);
+      const stall = (_: unknown, { signal }: { signal: AbortSignal }) =>
+        args === "first" ? new Promise((_resolve, reject) => signal.addEventListener("abort", reject)) : args;
+      const commands = { name: () => args, stall };
+      return createNode({ path, transport, clock, logger, machine: own, commands, shutdownTimeoutMs: 200 });
+    };
+    return createNode({
+      path: "top.hq",
+      ...here,
+      logger,
+      machine,
+      machineOptions: { children: ({ context }) => context.list, ...machineOptions },
+      supervision: { template: { restart: "transient", start: start as never } },
+    });
+  });
+  const near = all.add("top.hq.near");
+  await world.run(2_000);
+  const send = (event: AnyEventObject) => machineAt(hq, "top.hq").send(event);
+  /** Takes all steps within one event-loop iteration. */
+  const steps = async (inputs: readonly object[], forMs = 3_000): Promise<void> => {
+    for (const each of inputs) void send({ type: "step", ...each });
+    await world.run(forMs);
+  };
+  const list = (entries: unknown, forMs?: number) => steps([{ context: { list: entries } }], forMs);
+  const outcome = async (promise: Promise<unknown>): Promise<unknown> => {
+    const results: unknown[] = [];
+    promise.then(
+      (value) => results.push(value),
+      (error: { code: string }) => results.push(error.code),
+    );
+    await world.until(() => results.length > 0, { withinMs: 10_000 });
+    return results[0];
+  };
+  return { ...all, nodes: { top, hq, near }, hq, lives, send, steps, list, outcome };
+}
+
+describe("an event", () => {
+  it("reaches the child that a later step replaces", async () => {
+    const { lives, list, steps } = await lister();
+    await list(round("1"));
+    await steps([PING, { context: { list: round("2") }, ...PING }]);
+    expect(lives).toEqual(["start 1", "ping 1", "start 2", "ping 2"]);
+  });
+
+  it("is dropped and logged if its entry is replaced before it starts", async () => {
+    const { lives, steps, logged } = await lister();
+    await steps([{ context: { list: round("1") }, ...PING }, { context: { list: round("2") } }]);
+    expect(lives).toEqual(["start 2"]);
+    expect(logged("machine.dropped")).toMatchObject([{ target: "top.hq.a", type: "ping" }]);
+  });
+
+  it("does not reach the successor of a child that it has waited for", async () => {
+    const { lives, list, steps, logged } = await lister();
+    await steps([{ context: { list: round("slow") }, ...PING }], 100);
+    await list(round("2"), 10_000);
+    expect(lives).not.toContain("ping 2");
+    expect(logged("machine.dropped")).toHaveLength(1);
+  });
+
+  it("draws one warning if its target names both the root and a child", async () => {
+    const { list, steps, logged } = await lister();
+    await steps([{ ...PING, to: "top" }]);
+    await list(named("top"));
+    await steps([{ ...PING, to: "top.hq.top" }]);
+    expect(logged("machine.ambiguousTarget")).toEqual([]);
+    await steps([1, 2].map(() => ({ ...PING, to: "top" })));
+    expect(logged("machine.ambiguousTarget")).toMatchObject([{ target: "top" }]);
+  });
+});
+
+describe.each(["hq", "top", "near"] as const)("a call from %s", (from) => {
+  it("waits for the first start of a successor", async () => {
+    const { nodes, list, outcome } = await lister();
+    await list(round("1"));
+    await list(round("slow"), 100);
+    expect(await outcome(nodes[from].call("top.hq.a", "name"))).toBe("slow");
+  });
+
+  it("can be cancelled, and expires, while it waits", async () => {
+    const { world, nodes, lives, list, outcome } = await lister();
+    await list(round("slow"), 100);
+    const handle = machineAt(nodes[from], "top.hq.a");
+    const caller = new AbortController();
+    handle.send({ type: "ping" }, { signal: caller.signal }).catch(() => {});
+    expect(await outcome(handle.send({ type: "ping" }, { timeoutMs: 500 }))).toBe("DEADLINE_EXCEEDED");
+    caller.abort();
+    await world.run(5_000);
+    expect(lives).toEqual(["start slow"]);
+  });
+
+  it("is not repeated at a successor although it is idempotent", async () => {
+    const { world, nodes, list, outcome } = await lister();
+    await list(round("slow"), 100);
+    const call = nodes[from].call("top.hq.a", "name", null, { idempotent: true });
+    const ended = call.catch((error: { code: string }) => error.code);
+    await world.run(100);
+    await list(round("2"), 10_000);
+    expect(await outcome(ended)).toBe("UNKNOWN_CHILD");
+  });
+
+  it("ends with the child that has it in hand, and its key serves again", async () => {
+    const { world, nodes, list, outcome } = await lister();
+    const call = () => nodes[from].call("top.hq.a", "stall", null, { idempotent: true, commandId: "k" });
+    await list(round("first"));
+    const ended = call().catch((error: { code: string }) => error.code);
+    await world.run(100);
+    await list(round("2"), 10_000);
+    expect(await outcome(ended)).toBe("UNKNOWN_CHILD");
+    expect(await outcome(call())).toBe("2");
+  });
+});
+
+it("lets a caller reach a child as soon as the step that lists it has been answered", async () => {
+  const { hq, send, outcome } = await lister();
+  const listed = send({ type: "step", context: { list: round("1") } });
+  const both = listed.then(() => Promise.all([hq.call("top.hq.a", "name"), machineAt(hq, "top.hq.a").get()]));
+  expect(await outcome(both)).toMatchObject(["1", { value: "on" }]);
+});
+
+describe("a removal that the same iteration undoes", () => {
+  const entries = round("1");
+  const again = [{ context: { list: [] } }, { context: { list: entries }, ...PING }];
+
+  it("restarts no running child", async () => {
+    const { lives, list, steps } = await lister();
+    await list(entries);
+    await steps(again);
+    expect(lives).toEqual(["start 1", "ping 1"]);
+  });
+
+  it("starts a child again that has finished", async () => {
+    const { lives, list, steps } = await lister();
+    await list(entries);
+    await steps([{ to: "a", events: [{ type: "end" }] }]);
+    await steps(again);
+    expect(lives).toEqual(["start 1", "start 1", "ping 1"]);
+  });
+
+  it("starts a child again that is being terminated", async () => {
+    const { hq, lives, list, steps } = await lister();
+    await list(entries);
+    void hq.terminateChild("a");
+    await steps(again);
+    expect(lives).toEqual(["start 1", "start 1", "ping 1"]);
+  });
+
+  it.each([
+    ["last event", "over"],
+    ["done", "node.child"],
+  ])("starts a child again at its %s", async (_name, type) => {
+    const relist = ({ system, event }: { system: object; event: AnyEventObject }): void => {
+      if (type === "node.child" && event["status"] !== "done") return;
+      for (const each of again) void machineAt(nodeOf(system), "top.hq").send({ type: "step", ...each });
+    };
+    const { config } = puppet({ list: [] });
+    const on = { ...config.on, [type]: { actions: relist } };
+    const { lives, list, steps } = await lister({}, createMachine({ ...config, invoke: { src: nodeChildren }, on }));
+    await list(entries);
+    await steps([{ to: "a", events: [{ type: "finish" }] }]);
+    expect(lives).toEqual(["start 1", "start 1", "ping 1"]);
+  });
+});
+
+it("starts a long list in slices, and a called child first", async () => {
+  const { hq, lives, send, outcome, world } = await lister();
+  const ids = Array.from({ length: 200 }, (_, index) => `c${index}`);
+  const listed = send({ type: "step", context: { list: named(...ids) } });
+  expect(await outcome(listed.then(() => hq.call("top.hq.c199", "name")))).toBe("c199");
+  await world.run(1_000);
+  expect(lives[0]).toBe("start c199");
+  expect(lives).toHaveLength(200);
+});
+
+describe("args that replace a child at each step", () => {
+  async function warningsFor(argsOf: (count: number) => unknown, pauseMs = 1_000) {
+    const children = ({ context }: { context: { count?: number } }) => [{ id: "a", args: argsOf(context.count ?? 0) }];
+    const { steps, logged } = await lister({ children });
+    for (let count = 1; count <= 21; count++) await steps([{ context: { count } }], pauseMs);
+    return logged("machine.unstableArgs").map((line) => JSON.stringify(line));
+  }
+
+  it("draw one warning that names a new function", async () => {
+    expect(await warningsFor(() => ({ on: { weight: () => {} } }))).toEqual([
+      expect.stringContaining("a new function for args.on.weight"),
+    ]);
+  });
+
+  it("draw one warning that names the time", async () => {
+    const firstMs = Date.now();
+    expect(await warningsFor((count) => ({ since: new Date(firstMs + count) }))).toEqual([
+      expect.stringContaining("args.since holds the current time"),
+    ]);
+  });
+
+  it("draw none for a counter, or if the steps are rare", async () => {
+    expect(await warningsFor((count) => ({ count }))).toEqual([]);
+    expect(await warningsFor(() => () => {}, 7_000)).toEqual([]);
+  });
+});
