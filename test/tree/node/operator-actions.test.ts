@@ -1,6 +1,8 @@
 /** What operators do to nodes, also while those stop, fail, hang or are replaced. */
 import { describe, expect, test } from "vitest";
 import { createNode, memoryTransport, nodeOperations, pool, poolAt } from "../../../src/index.js";
+import type { SimulatedHost } from "../../../src/testing/world/simulated-host.js";
+import { SimulatedWorld } from "../../../src/testing/world/simulated-world.js";
 import { gate, states } from "./kit.js";
 import { operatedTree } from "./operated-tree.js";
 
@@ -192,6 +194,45 @@ describe("restart", () => {
     expect(await act("restart", "shop.a.x")).toEqual(notDone("stopping already"));
     expect(await world.settle(first)).toMatchObject(DONE);
     expect(workers).toHaveLength(2);
+  });
+
+  /** The child is in another process, and allows no caller but its ancestors. */
+  async function distantChild() {
+    const world = new SimulatedWorld({ seed: 1 });
+    const hosts: SimulatedHost[] = [];
+    const start = ({ path }: { readonly path: string }) => {
+      const host = world.network.host(`x${hosts.length}`);
+      hosts.push(host);
+      return createNode({ path, transport: host.transport, clock: host.clock, logger: "silent", authorize: () => false });
+    };
+    const common = { logger: "silent", authorize: () => true } as const;
+    world.process("shop", (here) => createNode({ path: "shop", ...here, ...common, children: [{ id: "x", start }] }));
+    const b = world.process("b", (here) => createNode({ path: "shop.b", ...here, ...common }));
+    await world.run(3_000);
+    const restart = () => b.call("shop.x", nodeOperations.restart, { by: "ada" }, { timeoutMs: 100_000 }).catch((error: unknown) => error);
+    return { world, hosts, restart };
+  }
+
+  test("waits for the objection of a node that is far away", async () => {
+    const { world, hosts, restart } = await distantChild();
+    for (const delayMs of [600, 1_200, 1_800]) {
+      world.network.setFaults({ minDelayMs: delayMs, maxDelayMs: delayMs });
+      await world.run(20_000);
+    }
+    const answer = restart();
+    await world.run(60_000);
+    expect(await answer).toMatchObject({ code: "FORBIDDEN" });
+    expect(hosts).toHaveLength(1);
+  });
+
+  test("does not wait for the objection of a node whose process hangs", async () => {
+    const { world, hosts, restart } = await distantChild();
+    const reasons: string[] = [];
+    world.node("shop").on("supervision.decided", ({ reason }) => reasons.push(reason));
+    hosts[0]?.pause(8_000);
+    void restart();
+    await world.run(30_000);
+    expect(reasons).toContain("asked for by ada");
   });
 
   test("leaves alone what nobody would start again", async () => {

@@ -12,11 +12,16 @@ import { recordAction, toActionInput } from "./record.js";
 
 /** How long a child has to object to its restart, milliseconds. */
 const OBJECTION_MS = 3_000;
+/** How long it has while its heartbeats arrive, which shows that it is only far away. */
+const DISTANT_OBJECTION_MS = 30_000;
+const SILENCE_POLL_MS = 100;
 /** A hold is to arrive, however slow the way: the end of the session ends the call anyway. */
 const HOLD_MS = 3_600_000;
 
 const ASK_THE_PARENT =
   "only its parent restarts it: call from outside its subtree, and update the parent if it is older";
+
+const NO_ANSWER_YET = "it is alive, but has not said whether it allows the restart";
 
 /** @throws InvalidOptionError, Forbidden */
 export async function restart(node: OperatedNode, input: unknown, context: BuiltInContext): Promise<NodeActionResult> {
@@ -24,16 +29,11 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
   const who = toActionInput(input);
   // To a parent that asks, any answer says that the node's `authorize` has no objection.
   if (child === undefined) return { done: false, text: whyNot(node).restart || ASK_THE_PARENT };
-  const { code, message } = await ask(node, child, {
-    name: nodeOperations.restart.command,
-    who,
-    caller,
-    timeoutMs: OBJECTION_MS,
-  });
-  if (code === "FORBIDDEN") throw new Forbidden(message);
+  const answer = await askUnlessSilent(node, child, { name: nodeOperations.restart.command, who, caller });
+  if (answer?.code === "FORBIDDEN") throw new Forbidden(answer.message);
   signal.throwIfAborted();
   const { id, path } = child;
-  const why = whyNoRestart(node, id);
+  const why = whyNoRestart(node, id) || (answer?.status === "timedOut" ? NO_ANSWER_YET : "");
   const result = { done: why === "", text: why || "its supervisor restarts it" };
   recordAction(node, { action: "restart", target: path, path, ...who, ...result }, caller);
   if (!result.done) return result;
@@ -44,6 +44,21 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
   const started = nextStart(node, id, signal);
   node.owned.supervision.renew(id, `asked for by ${who.by}`);
   return started;
+}
+
+/** Resolves with null for a child that has fallen silent: one that hangs must be restarted without its consent. */
+function askUnlessSilent(node: OperatedNode, child: ChildLink, question: Omit<Question, "timeoutMs">): Promise<Outcome | null> {
+  const { core } = node;
+  return new Promise((resolve) => {
+    const look = (): void => {
+      if (core.isOver || child.state !== "alive") resolve(null);
+      else cancelLook = core.wait(look, SILENCE_POLL_MS);
+    };
+    let cancelLook = core.wait(look, OBJECTION_MS);
+    void ask(node, child, { ...question, timeoutMs: DISTANT_OBJECTION_MS })
+      .then(resolve)
+      .finally(() => cancelLook());
+  });
 }
 
 function whyNoRestart({ core, owned, isRunning }: OperatedNode, id: string): string {
