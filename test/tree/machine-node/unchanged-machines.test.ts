@@ -96,18 +96,12 @@ describe("an event from another machine", () => {
 
   it("logs no error if the machine has ended", async () => {
     const { world, add, logged } = stage();
-    const player = createMachine({
-      entry: [sendParent({ type: "go" })],
-      after: { 1: { actions: sendParent({ type: "go" }) } },
-    });
     const match = createMachine({ initial: "on", states: { on: { on: { go: "over" } }, over: { type: "final" } } });
-    const hq = add("hq", { machine: match, children: [{ id: "a", machine: player }] });
-    for (const _ of [1, 2])
-      machineAt(hq, "hq")
-        .send({ type: "go" })
-        .catch(() => {});
-    await world.run(1);
+    const hq = add("hq", { machine: match });
+    await world.run(1_000);
+    const sends = Promise.allSettled([1, 2].map(() => machineAt(hq, "hq").send({ type: "go" })));
     await world.run(3_000);
+    expect(await sends).toMatchObject([{ status: "fulfilled" }, { reason: { code: "MACHINE_NOT_RUNNING" } }]);
     expect(logged("handler.failed")).toEqual([]);
   });
 });
