@@ -61,13 +61,13 @@ export const FLEET_MUTATIONS: readonly Mutation[] = [
   }),
   known("state-not-repeated", "a new session does not get the reported state", {
     file: "src/tree/node/heartbeat/reported-state.ts",
-    find: "this.#sent?.session === channel.session &&",
-    replace: "this.#sent !== null &&",
+    find: "sent?.session !== session ||",
+    replace: "sent === null ||",
   }),
   known("unchanged-state-sent", "an unchanged state is reported again", {
     file: "src/tree/node/heartbeat/reported-state.ts",
-    find: "Buffer.compare(this.#sent.state, state) === 0",
-    replace: "this.#sent.state === state",
+    find: "Buffer.compare(sent.state, state) !== 0",
+    replace: "sent.state !== state",
   }),
   known("report-overwrites-state", "a plain report replaces the reported state", {
     file: "src/tree/node/child-inbox.ts",
