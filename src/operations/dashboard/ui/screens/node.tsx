@@ -8,6 +8,8 @@ import { useReading } from "../api.js";
 import { duration } from "../format.js";
 import { ActionButton } from "../parts/action.js";
 import { Badge, Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
+import { MachineChartCard } from "../parts/machine-chart.js";
+import { toneOfStatus } from "../parts/machine-parts.js";
 import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
 import { Explanation, Loaded, PayloadView } from "../parts/reading.js";
 import { href, type Route } from "../router.js";
@@ -56,6 +58,7 @@ export function NodeScreen({ id: path }: Route) {
         </Notice>
       )}
       {row && <Load row={row} />}
+      {row && runsMachine(row) && <UserChart path={path} />}
       {live.value?.program && <Program program={live.value.program} />}
       {live.value?.reported && <Reported reported={live.value.reported} />}
       <div class="columns">
@@ -79,6 +82,17 @@ export function NodeScreen({ id: path }: Route) {
       {path !== "" && <Locks node={path} />}
       {row && <NodeSequence key={path} path={path} />}
     </>
+  );
+}
+
+/** The statechart of the user's machine. If the node has never answered, the rest of the page says why. */
+function UserChart({ path }: { path: string }) {
+  const live = useReading("machine", { path });
+  if (live.value === undefined) return null;
+  return (
+    <Loaded live={live}>
+      {({ chart, active, status }) => <MachineChartCard chart={chart} active={active} tone={toneOfStatus(status)} />}
+    </Loaded>
   );
 }
 

@@ -16,7 +16,7 @@ export function Statechart({ row }: { row: TreeRow }) {
   const arrows = arrowsOf(chart).filter(({ from, to }) => from !== to);
   const start = centreOf(chart, chart.initial);
   return (
-    <Card title="Statechart">
+    <Card title="Coordination">
       <svg
         class={`statechart ${toneOfNode(row)}`}
         viewBox="-280 -124 560 228"
