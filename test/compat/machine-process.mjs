@@ -7,17 +7,26 @@ process.once("disconnect", () => process.exit());
 
 const heard = [];
 const warnings = [];
-const machine = createMachine({ on: { "*": { actions: ({ event }) => void heard.push(event) } } });
+const states = [];
+const machine = createMachine({
+  on: { finish: ".finished", "*": { actions: ({ event }) => void heard.push(event) } },
+  initial: "running",
+  states: { running: {}, finished: { type: "final" } },
+  output: "the result",
+});
 const warn = ({ event }) => void warnings.push(event);
 const logger = { debug() {}, info() {}, warn, error: warn };
 const transport = await api.connectNats({ servers: nats, tree: "md" });
 const node = api.createNode({ path, transport, logger, machine });
+node.on("child.reported", ({ data }) => void states.push(data));
 await node.start();
 await node.until("SYNCHRONIZED");
 
 const ACTIONS = {
   heard: () => heard,
   warnings: () => warnings,
+  reportedStates: () => states,
+  links: () => node.children().map(({ id, state }) => `${id} ${state}`),
   tree: () => node.tree("md"),
   send: async (target, event) => (await api.machineAt(node, target).send(event)).value,
 };

@@ -1,8 +1,17 @@
-/** Machines' states, troubles and events beside real processes of 0.8.0, over NATS. */
+/** Machines' states, troubles and events beside real processes of 0.8.0 and 0.9.0, over NATS. */
 import { fork } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
-import { type AnyEventObject, createMachine, enqueueActions, sendParent } from "xstate";
-import { createNode, machineAt, type Node, type NodeOptions, sendToNode, type TreeRow } from "../../src/index.js";
+import { type AnyEventObject, createMachine, enqueueActions, sendParent, setup } from "xstate";
+import {
+  createNode,
+  machineAt,
+  type Node,
+  type NodeChildEvent,
+  nodeChildren,
+  type NodeOptions,
+  sendToNode,
+  type TreeRow,
+} from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { logbook } from "../tree/node/kit.js";
@@ -11,15 +20,17 @@ import { modulesOf } from "./releases.js";
 /** Runs an action of machine-process.mjs. Resolves with its result, or with the error's code and message. */
 type Ask = <Result>(action: string, ...args: readonly unknown[]) => Promise<Result>;
 
-async function startOld(nats: string, path: string): Promise<Ask> {
-  const settings = JSON.stringify({ nats, path, modules: await modulesOf("cc7d8752") });
+const RELEASES = { "0.8.0": "cc7d8752", "0.9.0": "e6e273f1" } as const;
+
+async function startOld(nats: string, path: string, release: keyof typeof RELEASES = "0.8.0"): Promise<Ask> {
+  const settings = JSON.stringify({ nats, path, modules: await modulesOf(RELEASES[release]) });
   const child = fork(new URL("machine-process.mjs", import.meta.url), [settings], { execArgv: [] });
   onTestFinished(() => void child.kill("SIGKILL"));
   const waiting = new Map<number, (value: never) => void>();
   child.on("message", ({ id, value }: { id: number; value: never }) => waiting.get(id)?.(value));
   await new Promise((resolve, reject) => {
     waiting.set(0, resolve);
-    child.once("exit", (code) => reject(new Error(`the process of 0.8.0 has exited with ${code}`)));
+    child.once("exit", (code) => reject(new Error(`the process of ${release} has exited with ${code}`)));
   });
   return (action, ...args) =>
     new Promise((resolve) => {
@@ -124,4 +135,52 @@ test("machineAt().send of 0.8.0 reaches a new machine above and below it, and ge
   await startNew(nats, "md.eu.venue");
   expect(await old("send", "md", { type: "dial" })).toBe("online");
   expect(await old("send", "md.eu.venue", { type: "dial" })).toBe("online");
+});
+
+test("nodeChildren tells of a child of 0.9.0 as up, and as done without its output", async () => {
+  const nats = await startServer();
+  const news: NodeChildEvent[] = [];
+  const machine = setup({ types: { events: {} as NodeChildEvent }, actors: { nodeChildren } }).createMachine({
+    invoke: { src: "nodeChildren" },
+    on: { "node.child": { actions: ({ event }) => void news.push(event) } },
+  });
+  const { lines, logger } = logbook();
+  const root = await startNew(nats, "md", { machine, logger });
+  await startOld(nats, "md.old", "0.9.0");
+  const up = { type: "node.child", id: "old", status: "up" };
+  await expect.poll(() => news).toEqual([up]);
+
+  expect(await machineAt(root, "md.old").send({ type: "finish" })).toMatchObject({ output: "the result" });
+  await expect.poll(() => news).toEqual([up, { ...up, status: "done" }]);
+  expect(lines.filter(({ event }) => String(event).startsWith("machine."))).toEqual([]);
+});
+
+test("a parent of 0.9.0 follows a new child that restarts its machine and then finishes", async () => {
+  const nats = await startServer();
+  const old = await startOld(nats, "md", "0.9.0");
+  let runs = 0;
+  const machine = createMachine({
+    context: () => ({ run: ++runs }),
+    initial: "working",
+    states: {
+      working: {
+        entry: sendParent(({ context }) => ({ type: "started", run: context["run"] })),
+        on: { crash: { actions: () => expect.fail("a planted crash") }, finish: "finished" },
+      },
+      finished: { type: "final", entry: sendParent({ type: "finished" }) },
+    },
+    output: "the result",
+  });
+  const child = await startNew(nats, "md.new", { machine, machineOptions: { reported: ({ context }) => context.run } });
+  const lastState = async (): Promise<unknown> => (await old<unknown[]>("reportedStates")).at(-1);
+  await expect.poll(lastState).toBe(1);
+  await expect.poll(() => old("heard")).toEqual([{ type: "started", run: 1 }]);
+
+  expect(await old("send", "md.new", { type: "crash" })).toMatch(/^MACHINE_CRASHED/);
+  await expect.poll(lastState).toBe(2);
+  expect(await old("send", "md.new", { type: "finish" })).toBe("finished");
+  expect(await child.ended).toBe("stopped");
+  expect(await old("heard")).toEqual([{ type: "started", run: 1 }, { type: "started", run: 2 }, { type: "finished" }]);
+  await expect.poll(() => old("links")).toEqual([]);
+  expect(await old("warnings")).toEqual([]);
 });
