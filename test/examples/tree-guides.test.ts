@@ -30,6 +30,12 @@ test("a service's machine follows its node", async () => {
   expect(stdout).toBe("open\nclosed\n");
 });
 
+test("the guide on machines hears an emitted event", async () => {
+  const args = ["--import", "tsx", "door.mts"];
+  const output = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/machines.md") });
+  expect(output).toEqual({ stdout: "3\n", stderr: "" });
+});
+
 test("a child without a machine is added, gets its document and reports it", async () => {
   const args = ["--import", "tsx", "tenants.ts"];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/supervision.md") });

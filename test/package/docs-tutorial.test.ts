@@ -94,6 +94,7 @@ test("the programs of the tutorial on nodes print what it shows", async () => {
   await printed(first, first.expected);
   process.kill(Number(/beta is process (\d+)/.exec(first.output())?.[1]), "SIGKILL");
   await printed(first, first.expected + shownFor("kill -9 4242"));
+  await printed(first, "SYNCHRONIZED\nDEGRADED\nSYNCHRONIZED");
   const links = first.output().match(/http:\S+/g) ?? [];
   expect(await Promise.all(links.map(async (link) => (await fetch(link)).status))).toEqual([200, 200]);
   await stop(first, ["[supervision.restarting]"]);
