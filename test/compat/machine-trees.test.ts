@@ -1,10 +1,11 @@
 /** Machines' states, troubles and events beside real processes of 0.8.0 and 0.9.0, over NATS. */
 import { fork } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
-import { type AnyEventObject, createMachine, enqueueActions, sendParent, setup } from "xstate";
+import { type AnyEventObject, type AnyStateMachine, createMachine, enqueueActions, sendParent, setup } from "xstate";
 import {
   createNode,
   machineAt,
+  type MachineOptions,
   type Node,
   type NodeChildEvent,
   nodeChildren,
@@ -60,7 +61,9 @@ const relay = createMachine({
   },
 });
 
-async function startNew(servers: string, path: string, options: Partial<NodeOptions> = {}): Promise<Node> {
+type NewOptions = Pick<NodeOptions, "logger"> & { machine?: AnyStateMachine; machineOptions?: MachineOptions };
+
+async function startNew(servers: string, path: string, options: NewOptions = {}): Promise<Node> {
   const transport = await connectNats({ servers, tree: "md" });
   const node = createNode({ path, transport, logger: "silent", machine: relay, ...options });
   onTestFinished(() => node.stop({ timeoutMs: 500 }).then(() => transport.close()));

@@ -81,7 +81,7 @@ test("a root learns of a remote worker's successor, and after its own kill finds
   const root = service.start("lobby");
   const one = service.start("lobby.one");
   const two = service.start("lobby.two");
-  await untilOtherPids(service, []);
+  expect(await untilOtherPids(service, [])).toEqual({ one: one.pid, two: two.pid });
 
   await signalChild(one, "SIGKILL", true);
   const successor = service.start("lobby.one");
