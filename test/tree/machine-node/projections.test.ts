@@ -1,7 +1,8 @@
 /** `children`, `document`, `reported` and `trouble` as functions of a machine's snapshot. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { type AnyEventObject, createMachine } from "xstate";
 import { createNode, machineAt, type MachineOptions, memoryTransport } from "../../../src/index.js";
+import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
 import { puppet, stage } from "./stage.js";
 
 /** `hq` lists `context.list`. Its children crash while their args are in `broken`, and finish at the event `finish`. */
@@ -225,6 +226,21 @@ describe("document", () => {
     join("c");
     expect(await set({})).toEqual(["c 3"]);
     expect(await set({ plan: { a: 4, b: 2, c: 3 } })).toContain("a 4");
+  });
+
+  it("encodes a child's own only when it has changed, also in place", async () => {
+    const hands: Record<string, { cards: string[]; note?: undefined }> = {
+      a: { cards: ["two"] },
+      b: { cards: ["king"], note: undefined },
+    };
+    const { hq, set } = await publisher(() => (id: string) => hands[id]);
+    await set({});
+    const fitting = vi.spyOn(runtimeOf(hq).core, "fitting");
+    hands["a"]?.cards.push("ace");
+    expect(await set({ dealt: 1 })).toEqual(['a {"cards":["two","ace"]}']);
+    const encoded = fitting.mock.calls.map(([bytes]) => Buffer.from(bytes).toString()).join();
+    expect(encoded).toContain("ace");
+    expect(encoded).not.toContain("king");
   });
 
   it("serves the other children if the function throws for one", async () => {

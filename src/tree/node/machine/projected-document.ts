@@ -4,19 +4,32 @@
  *
  * The result is one document for all children, or a function that makes one for each. Undefined, from either, leaves the
  * children what they have.
+ *
+ * A child's own document is compared with a copy of its last one, which is much faster than encoding and hashing it, and
+ * also finds a change in place. Only a document that is too large to keep, or is not plain JSON, is encoded each time.
  */
 import { digestOf } from "../../../base/digest.js";
+import { copyIfSmall } from "../../protocol/payload-copy.js";
 import { encodeKept } from "../../protocol/payload.js";
-import { KEEP_DOCUMENT } from "../routing/child-documents.js";
+import type { EncodedDocument } from "../routing/child-documents.js";
 import type { NodeRuntime } from "../runtime.js";
+import { isPlain } from "./list-entries.js";
 import { synchronous } from "./synchronous-result.js";
+
+/** The children share this size for their copies, as `copyIfSmall` estimates it. */
+const COPIES_BYTES_MAX = 128 * 1_024 * 1_024;
 
 type DocumentOf = (id: string) => unknown;
 
-/** What was published last. `digests` has what each child was given, and null where it was given nothing. */
+interface OwnDocument {
+  readonly digest: string;
+  readonly copy: { readonly document: unknown } | undefined;
+}
+
+/** What was published last. `given` has what each child was given, and null where it was given nothing. */
 type Published =
   | { readonly kind: "shared"; readonly digest: string }
-  | { readonly kind: "own"; readonly digests: Map<string, string | null> };
+  | { readonly kind: "own"; readonly given: Map<string, OwnDocument | null> };
 
 export class ProjectedDocument {
   readonly #runtime: NodeRuntime;
@@ -38,7 +51,7 @@ export class ProjectedDocument {
   }
 
   #followShared(document: unknown): void {
-    const digest = this.#digestOf(document);
+    const digest = digestOf(this.#encode(document));
     const isKnown = this.#published?.kind === "shared" && this.#published.digest === digest;
     if (!isKnown) this.#runtime.work.documents.publish(document);
     this.#published = { kind: "shared", digest };
@@ -47,43 +60,70 @@ export class ProjectedDocument {
 
   /** A child that connects later asks the latest function by itself, so a new child alone is no change. */
   #followOwn(documentOf: DocumentOf): void {
-    const before = this.#published?.kind === "own" ? this.#published.digests : null;
-    const digests = new Map<string, string | null>();
+    const before = this.#given;
+    const given = new Map<string, OwnDocument | null>();
     const errors: unknown[] = [];
     let isChanged = before === null;
-    for (const { id } of this.#runtime.children.all()) {
-      const given = before?.get(id);
-      const digest = this.#tryDigest(documentOf, id, errors) ?? given ?? null;
-      isChanged ||= given !== undefined && digest !== given;
-      digests.set(id, digest);
-    }
     this.#documentOf = documentOf;
-    this.#published = { kind: "own", digests };
+    for (const { id } of this.#runtime.children.all()) {
+      const known = before?.get(id);
+      const latest = this.#tryMake(id, known, errors) ?? known ?? null;
+      isChanged ||= known !== undefined && latest?.digest !== known?.digest;
+      given.set(id, latest);
+    }
+    this.#published = { kind: "own", given };
     this.#lastShared = undefined;
-    if (isChanged) this.#runtime.work.documents.publish((id: string) => this.#give(id));
+    if (isChanged) this.#runtime.work.documents.publishEncoded((id) => this.#give(id));
     if (errors.length > 0) throw errors[0];
   }
 
-  /** `follow` reports the errors. */
-  #give(id: string): unknown {
-    const digest = this.#tryDigest(this.#documentOf, id, []);
-    if (this.#published?.kind === "own") this.#published.digests.set(id, digest);
-    return digest === null ? KEEP_DOCUMENT : this.#documentOf(id);
+  get #given(): Map<string, OwnDocument | null> | null {
+    return this.#published?.kind === "own" ? this.#published.given : null;
+  }
+
+  /** `follow` reports the errors. A copy is encoded only if the child lacks the document. */
+  #give(id: string): EncodedDocument | null {
+    const latest = this.#tryMake(id, this.#given?.get(id), []);
+    this.#given?.set(id, latest);
+    if (latest === null) return null;
+    const { digest, copy } = latest;
+    if (copy !== undefined) return { digest, encode: () => this.#encode(copy.document) };
+    const bytes = this.#encode(this.#documentOf(id));
+    return { digest, encode: () => bytes };
   }
 
   /** Returns null if the child is to keep its document. */
-  #tryDigest(documentOf: DocumentOf, id: string, errors: unknown[]): string | null {
+  #tryMake(id: string, known: OwnDocument | null | undefined, errors: unknown[]): OwnDocument | null {
     if (this.#isStopping(id)) return null;
     try {
-      const document = synchronous(documentOf(id));
-      return document === undefined ? null : this.#digestOf(document);
+      const document = synchronous(this.#documentOf(id));
+      if (document === undefined) return null;
+      if (known?.copy !== undefined && isCopyOf(known.copy.document, document)) return known;
+      const digest = digestOf(this.#encode(document));
+      return { digest, copy: copyIfSmall({ document }, COPIES_BYTES_MAX / this.#runtime.children.size) };
     } catch (error) {
       errors.push(error);
       return null;
     }
   }
 
-  #digestOf(document: unknown): string {
-    return digestOf(this.#runtime.core.fitting(encodeKept(document, "document")));
+  #encode(document: unknown): Uint8Array {
+    return this.#runtime.core.fitting(encodeKept(document, "document"));
   }
+}
+
+/** Whether the value would be encoded as the copy is, which is plain JSON without undefined fields. */
+function isCopyOf(copy: unknown, value: unknown): boolean {
+  if (Array.isArray(copy))
+    return Array.isArray(value) && copy.length === value.length && copy.every((part, at) => isCopyOf(part, value[at]));
+  if (!isPlain(copy) || !isPlain(value)) return copy === value;
+  const keys = Object.keys(copy);
+  let count = 0;
+  for (const key of Object.keys(value)) {
+    const part = value[key];
+    if (part === undefined) continue;
+    if (key !== keys[count] || !isCopyOf(copy[key], part)) return false;
+    count++;
+  }
+  return count === keys.length;
 }
