@@ -28,6 +28,7 @@ export const supervision: Bench = {
   goals: {
     [`${variantOf(OURS, MANY)}, restart`]: FLAT,
     [`${variantOf(OURS, MANY)}, add and remove`]: FLAT,
+    [`${variantOf("one list", FEW)}, longest block`]: { of: "value", is: "<=", limit: 5 },
     [`${LARGE_CONTEXT}, sendParent`]: { of: "ratio", is: "<=", limit: 2, against: SMALL_CONTEXT },
   },
   notes: [
@@ -53,6 +54,10 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
   await measure([
     ...subjectsOf(OURS, (children) => measureIn("tree-process.ts", children)),
     { variant: variantOf("machine nodes", machines), measure: () => measureIn("machine-process.ts", machines) },
+    {
+      variant: variantOf("one list", operations ?? FEW),
+      measure: () => measureIn("list-process.ts", operations ?? FEW),
+    },
     { variant: SMALL_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600, rounds }) },
     { variant: LARGE_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600_000, rounds }) },
     ...subjectsOf("XState", (children) => measureIn("xstate-process.ts", children)),
