@@ -55,6 +55,10 @@ export class ChildList {
     return this.#listed.get(id);
   }
 
+  isEnded(id: string): boolean {
+    return this.#ended.has(id);
+  }
+
   isStopping(id: string): boolean {
     return this.#stopping.has(id);
   }
@@ -87,9 +91,10 @@ export class ChildList {
     return { stop, replaced };
   }
 
-  /** Looks in a list only for the children that have ended (CLS4). */
-  glance(entryOf: (id: string) => ListEntry | undefined): void {
-    for (const id of this.#ended) {
+  /** Takes the ids whose entries may have changed in a list, and looks up only those of ended children (CLS4). */
+  glance(ids: Iterable<string>, entryOf: (id: string) => ListEntry | undefined): void {
+    for (const id of ids) {
+      if (!this.#ended.has(id)) continue;
       const entry = entryOf(id);
       if (entry !== undefined && this.isStarted(entry)) continue;
       this.#ended.delete(id);

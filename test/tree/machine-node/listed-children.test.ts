@@ -163,6 +163,16 @@ describe("a removal that the same iteration undoes", () => {
     expect(lives).toEqual(["start 1", "start 1", "ping 1"]);
   });
 
+  it("starts only that finished child again whose entry was missing or different", async () => {
+    const { lives, list, steps } = await lister();
+    const all = named("a", "b", "c", "d", "e");
+    await list(all);
+    await steps(all.map(({ id }) => ({ to: id, events: [{ type: "end" }] })));
+    const lists = [named("a", "c", "d", "e"), all.with(3, { id: "d", args: "other" }), all.toReversed(), all];
+    await steps(lists.map((each) => ({ context: { list: each } })));
+    expect(lives.slice(all.length)).toEqual(["start b", "start d"]);
+  });
+
   it("starts a child again that is being terminated", async () => {
     const { hq, lives, list, steps } = await lister();
     await list(entries);

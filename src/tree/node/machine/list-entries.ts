@@ -9,14 +9,16 @@ import { assertDynamicChild } from "../options/child-options.js";
 /** An index costs about as much as this many searches. */
 const SEARCHES_MAX = 16;
 
+type UncheckedEntry = ListEntry | null | undefined;
+
 /** Finds entries in a result without checking it. Most steps ask for one child, so the index is made only for many. */
 export class EntryFinder {
-  readonly result: readonly (ListEntry | null | undefined)[];
+  readonly result: readonly UncheckedEntry[];
   #searches = 0;
-  #byId: Map<unknown, ListEntry | null | undefined> | null = null;
+  #byId: Map<unknown, UncheckedEntry> | null = null;
 
   constructor(result: readonly unknown[]) {
-    this.result = result as EntryFinder["result"];
+    this.result = result as readonly UncheckedEntry[];
   }
 
   find(id: string): ListEntry | undefined {
@@ -25,6 +27,29 @@ export class EntryFinder {
     this.#byId ??= new Map(this.result.toReversed().map((entry) => [entry?.id, entry]));
     return this.#byId.get(id) ?? undefined;
   }
+}
+
+/**
+ * Returns the ids of `before` that lie between the beginning and the end that both lists share. That is much cheaper than
+ * an index, and for most steps leaves one id or none. It compares `args` only where they matter.
+ */
+export function changedIds(
+  before: readonly unknown[],
+  after: readonly unknown[],
+  doArgsMatter: (id: string) => boolean,
+): readonly string[] {
+  const isSameAt = (at: number): boolean => {
+    const one = before.at(at) as UncheckedEntry;
+    const other = after.at(at) as UncheckedEntry;
+    if (!one || !other || one.id !== other.id) return one === other;
+    return one.args === other.args || !doArgsMatter(one.id) || areEqual(one.args, other.args);
+  };
+  const sharedMax = Math.min(before.length, after.length);
+  let head = 0;
+  while (head < sharedMax && isSameAt(head)) head++;
+  let tail = 0;
+  while (head + tail < sharedMax && isSameAt(-1 - tail)) tail++;
+  return before.slice(head, before.length - tail).map((entry) => (entry as UncheckedEntry)?.id ?? "");
 }
 
 interface Entries {

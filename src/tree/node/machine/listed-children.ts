@@ -13,7 +13,7 @@ import { list } from "../../../base/option-checks.js";
 import { untilTrue } from "../ending/shutdown.js";
 import type { NodeRuntime } from "../runtime.js";
 import { Addressee } from "./addressee.js";
-import { areEqual, EntryFinder, readEntries } from "./list-entries.js";
+import { areEqual, changedIds, EntryFinder, readEntries } from "./list-entries.js";
 import { UnstableArgs } from "./unstable-args.js";
 
 const LAST_EVENTS_MS = 1_000;
@@ -44,8 +44,8 @@ export class ListedChildren {
   #lastResult: unknown = null;
   /** For the latest result that has not been followed. */
   #finder: EntryFinder | null = null;
-  /** The latest result that `glance` has read since a child ended. */
-  #glanced: unknown = null;
+  /** The latest result that `follow` or `glance` has read, and its entries at that time. */
+  #seen: { readonly result: unknown; readonly entries: readonly unknown[] } = { result: null, entries: [] };
   /** Why entries of the last list are invalid. */
   #errors: readonly unknown[] = [];
 
@@ -92,19 +92,20 @@ export class ListedChildren {
 
   /** Takes the result for a single step, and looks in it only for the children that have ended. */
   glance(result: unknown): void {
-    const isRead = result === this.#lastResult || result === this.#glanced; // LCH2
-    this.#glanced = result;
-    if (!isRead) this.#list.glance((id) => this.#find(id, result));
+    if (result === this.#seen.result || !Array.isArray(result)) return; // LCH2
+    const ids = changedIds(this.#seen.entries, result, (id) => this.#list.isEnded(id));
+    this.#seen = { result, entries: result.slice() };
+    this.#list.glance(ids, (id) => this.#find(id, result));
   }
 
   /** The child has finished, has lost its session, or is being terminated. */
   ending(id: string): void {
-    if (this.has(id)) this.#ended(id);
+    if (this.has(id)) this.#list.ended(id);
   }
 
   /** Call it for each decision of the supervisor. */
   decided({ id, decision }: SupervisionDecision): void {
-    if (decision === "finished" || decision === "terminated") this.#ended(id);
+    if (decision === "finished" || decision === "terminated") this.#list.ended(id);
     else if (REVIVALS.has(decision) && this.has(id)) this.#list.revived(id);
     if (decision !== "started") this.#started.get(id)?.become("present");
   }
@@ -138,11 +139,6 @@ export class ListedChildren {
     this.#dismissAwaited(() => true);
   }
 
-  #ended(id: string): void {
-    this.#list.ended(id);
-    this.#glanced = null;
-  }
-
   #find(id: string, result: unknown): ListEntry | undefined {
     if (result === this.#lastResult || !Array.isArray(result)) return this.#list.entry(id); // LCH2
     if (this.#finder?.result !== result) this.#finder = new EntryFinder(result);
@@ -151,9 +147,10 @@ export class ListedChildren {
 
   #update(result: unknown): void {
     this.#finder = null;
-    this.#glanced = null;
-    if (result === this.#lastResult && Array.isArray(result) && !this.#list.hasRemovals) return; // LCH2
-    const { entries, errors } = readEntries(list("its result", result as readonly unknown[]));
+    const given = list("its result", result as readonly unknown[]);
+    if (result !== this.#seen.result) this.#seen = { result, entries: given.slice() };
+    if (result === this.#lastResult && !this.#list.hasRemovals) return; // LCH2
+    const { entries, errors } = readEntries(given);
     this.#lastResult = result;
     this.#errors = errors;
     for (const id of this.#rejections.keys()) if (!entries.has(id)) this.#rejections.delete(id);
