@@ -105,6 +105,21 @@ it.concurrent("stops a running replica whose only root is now that of another da
   expect(await scheduleNamesOf(shop)).toEqual([]);
 });
 
+it.concurrent("keeps running replicas that have a peer, and gives the other database's root no schedule", async () => {
+  const { logger, warnings } = recorder();
+  const ownRoot = await startApp(laptop("paired"));
+  await using worker = await startApp({ ...laptop("paired"), canBeRoot: false, logger });
+  await using _ = await startApp({ ...laptop("paired"), canBeRoot: false });
+  await ownRoot.stop();
+  await using shop = await startApp(production("paired"));
+  const conflict = expect.objectContaining({ message: expect.stringContaining(CONFLICT) as unknown }) as unknown;
+  const warning = expect.objectContaining({ event: "app.settingsDelayed", err: conflict }) as unknown;
+  await eventually(() => expect(warnings).toContainEqual(warning));
+  expect(await scheduleNamesOf(shop)).toEqual([]);
+  await worker.stop();
+  expect(await worker.ended).toBe("stopped");
+});
+
 it.concurrent("admits a replica while the row of its own root is missing for a moment", async () => {
   await using root = await startApp(production("unlisted"));
   await admin.query("update unlisted.replicas set id = 'other'");
