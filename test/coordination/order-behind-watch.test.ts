@@ -103,7 +103,7 @@ test("watches that alternate with writes open together, and each sees its write"
   expect(world.clock.now() - startMs).toBeLessThan(20 * DELAY_MS);
 });
 
-test("a write behind a watch ends with its lease, and the watch begins before a write under the next lease", async () => {
+test("a lock holder's write behind a watch ends with its lease, and the watch begins before the next write", async () => {
   const { world, till, settle } = await startTill();
   await settle(locks(till).acquire("stock"));
   world.network.partition(["till"], ["shop"]);
@@ -113,4 +113,34 @@ test("a write behind a watch ends with its lease, and the watch begins before a 
   world.network.heal();
   await settle(again);
   expect((await settle(change)).value?.value).toBe(8);
+});
+
+test("writes behind a watch go out in order under the next lease, if the lost lease held no lock", async () => {
+  const { world, till, settle } = await startTill();
+  await settle(stores(till).put("stock", 9));
+  world.network.partition(["till"], ["shop"]);
+  const watch = stores(till).watch("stock");
+  const writes = Promise.all([8, 7].map((left) => stores(till).put("stock", left)));
+  writes.catch(() => {});
+  const abandoned = stores(till).put("stock", 0, { timeoutMs: 30_000 });
+  await expect(settle(abandoned)).rejects.toMatchObject({ code: "WAIT_TIMED_OUT" });
+  const last = stores(till).put("stock", 6);
+  world.network.heal();
+  await settle(Promise.all([writes, last]));
+  const changes = await settle(Promise.all([watch.next(), watch.next(), watch.next()]));
+  expect(changes.map(({ value }) => value?.value)).toEqual([8, 7, 6]);
+});
+
+test("a task sees the write before it, when both have waited behind a watch for the next lease", async () => {
+  const { world, shop, till, settle } = await startTill();
+  await settle(tasks(shop).work({ count: async () => (await stores(shop).get("stock"))?.value }));
+  await settle(stores(till).put("stock", 9));
+  world.network.partition(["till"], ["shop"]);
+  stores(till).watch("prices/");
+  const sent = Promise.all([stores(till).put("stock", 8), tasks(till).create({ type: "count" })]);
+  sent.catch(() => {});
+  await world.run(30_000);
+  world.network.heal();
+  const [, task] = await settle(sent);
+  expect(await settle(task.result)).toBe(8);
 });

@@ -57,6 +57,8 @@ export class UsedLease {
   #outcomes = 0;
   #notices = 0;
   #uses = 0;
+  /** The uses that `keep` has not begun. */
+  #holders = 0;
   /** Called when nothing depends on it any more. */
   #unused = (): void => {};
   #isRenewing = false;
@@ -120,8 +122,24 @@ export class UsedLease {
     return this.#uses > 0;
   }
 
+  /** Whether it holds or awaits something that must be given back: a lock, a candidacy or a task's claim. */
+  get hasHolders(): boolean {
+    return this.#holders > 0;
+  }
+
   /** Something depends on it until the returned function is called; at the node's end that is waited for. */
   use(): () => void {
+    const unuse = this.#countUse();
+    let isHolding = true;
+    this.#holders++;
+    return () => {
+      if (isHolding) this.#holders--;
+      isHolding = false;
+      unuse();
+    };
+  }
+
+  #countUse(): () => void {
     let isUsing = true;
     this.#uses++;
     return () => {
@@ -132,7 +150,7 @@ export class UsedLease {
 
   /** As `use`, for what needs no work to be given back: it ends with the signal at the latest. */
   keep(): () => void {
-    const unuse = this.use();
+    const unuse = this.#countUse();
     const forget = onAbort(this.signal, unuse);
     return () => {
       forget();
