@@ -71,7 +71,7 @@ export const FLEET_MUTATIONS: readonly Mutation[] = [
   }),
   known("report-overwrites-state", "a plain report replaces the reported state", {
     file: "src/tree/node/child-inbox.ts",
-    find: "if (isState) link.reported",
-    replace: "link.reported",
+    find: "if (isState) this.#keepState",
+    replace: "this.#keepState",
   }),
 ];
