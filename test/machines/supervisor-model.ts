@@ -2,6 +2,7 @@
  * A second opinion on the supervisor: processes that live and die as its actions say, the few facts that decide what must
  * follow, and a complaint as soon as an action breaks a rule. It shares no code with the machine but its types.
  */
+import type { Trial } from "../../machines/supervision/child-life.js";
 import type { ChildPlan, ExitKind } from "../../machines/supervision/child-spec.js";
 import type {
   FailureDirective,
@@ -25,6 +26,8 @@ interface Process {
   /** It ends because a sibling failed. */
   isCycled: boolean;
   isKilled: boolean;
+  /** Its machine has crashed in its first step, and `startChild` waits for the next process. */
+  isRepeated: boolean;
   /** When it must be ready, or gone; Infinity for never. */
   dueAtMs: number;
 }
@@ -33,7 +36,13 @@ interface Declared {
   readonly plan: ChildPlan;
   wanted: boolean;
   isMissed: boolean;
-  isTrial: boolean;
+  trial: Trial | null;
+  /** When its machine first crashed in a first step that could have failed the supervisor. */
+  firstCrashAtMs: number | null;
+  /** A singleton's supervisor leads its election. */
+  isElected: boolean;
+  /** A singleton stays out of its election until `notBeforeMs`. */
+  isCooling: boolean;
   /** A user ended it, or it ended for good. */
   isOver: boolean;
   generation: number;
@@ -60,6 +69,7 @@ interface Ended {
   readonly directive: FailureDirective;
   /** What whoever gave the directive was told. */
   readonly failure: SupervisedFailure | null;
+  readonly wasReady: boolean;
   isAnswered: boolean;
 }
 
@@ -100,8 +110,17 @@ export class SupervisorModel {
   // What happens
 
   declare(plan: ChildPlan, isTrial: boolean): void {
-    const child = { isOver: false, generation: 0, notBeforeMs: 0, restarts: [] };
-    this.declared.set(plan.id, { plan, wanted: true, isMissed: true, isTrial, ...child });
+    const child = { isOver: false, generation: 0, notBeforeMs: 0, restarts: [], firstCrashAtMs: null };
+    const trial = isTrial && plan.isSingleton !== true ? "new" : null;
+    this.declared.set(plan.id, {
+      plan,
+      wanted: true,
+      isMissed: true,
+      trial,
+      isElected: false,
+      isCooling: false,
+      ...child,
+    });
     this.#take("settle", () => this.supervisor.declare(plan, this.nowMs, { isTrial }));
   }
 
@@ -134,9 +153,16 @@ export class SupervisorModel {
   /** As users may: only a child that does not run and is not about to. */
   restart(id: string): void {
     const child = this.#known(id);
-    Object.assign(child, { isOver: false, isTrial: true, notBeforeMs: 0, restarts: [] });
+    const { isSingleton = false } = child.plan;
+    Object.assign(child, {
+      isOver: false,
+      trial: isSingleton ? null : "again",
+      isElected: false,
+      notBeforeMs: 0,
+      restarts: [],
+    });
     this.#take("settle", () => this.supervisor.restart(id, this.nowMs));
-    if (!child.wanted) complain("a restarted child is wanted", id);
+    if (child.wanted === isSingleton) complain("a restarted child is wanted, or stands by", id);
   }
 
   remove(id: string): void {
@@ -148,8 +174,42 @@ export class SupervisorModel {
     const process = this.living.get(id);
     const counts = process !== undefined && !process.isReady && !process.isStopping;
     if (process !== undefined && counts) Object.assign(process, { isReady: true, dueAtMs: Infinity });
-    if (counts) this.#known(id).isTrial = false;
+    if (counts) this.#known(id).trial = null;
     this.#take(counts ? "settle" : "none", () => this.supervisor.ready(id, this.nowMs));
+  }
+
+  /** The process reports that its machine has crashed in its first step. Unless `startChild` goes on waiting, it is ready. */
+  crashInFirstStep(id: string): void {
+    const child = this.#known(id);
+    const process = this.living.get(id);
+    if (process === undefined) throw new Error(`${id} does not live`);
+    const { cooldownMs, periodMs } = this.options;
+    const isAwaited = child.trial === "new" && child.wanted;
+    const canFailSupervisor = isAwaited && child.plan.restart !== "temporary" && cooldownMs === null;
+    if (canFailSupervisor) child.firstCrashAtMs ??= this.nowMs;
+    if (canFailSupervisor && this.nowMs - (child.firstCrashAtMs ?? 0) < periodMs) process.isRepeated = true;
+    const goesOn = this.supervisor.noteFirstStepCrash(id, this.nowMs);
+    if (goesOn !== (isAwaited && process.isRepeated))
+      complain("startChild outlasts first-step crashes for a period", id);
+    if (!goesOn) this.ready(id);
+  }
+
+  /** The supervisor leads a singleton's election. The runtime repeats this after each step. */
+  lead(id: string, trial: Trial | null): void {
+    const child = this.#known(id);
+    const isDue = !child.wanted && !child.isOver && !this.living.has(id) && !this.isHalted;
+    child.isElected = true;
+    if (isDue) child.trial = trial;
+    this.#take("none", () => this.supervisor.lead(id, trial, this.nowMs));
+    if (isDue && !this.living.has(id)) complain("an elected singleton starts at once", id);
+  }
+
+  /** The supervisor has lost the lease under which it led a singleton's election. */
+  depose(id: string): void {
+    const child = this.#known(id);
+    Object.assign(child, { isElected: false, notBeforeMs: 0, trial: child.wanted ? null : child.trial });
+    this.#take("kill", () => this.supervisor.depose(id, "the lease is lost", this.nowMs));
+    if (this.living.get(id)?.isKilled === false) complain("a deposed singleton is killed", id);
   }
 
   adopt(id: string): void {
@@ -157,7 +217,7 @@ export class SupervisorModel {
     const isPossible = !this.living.has(id) && child.wanted && !this.isHalted;
     if (isPossible) {
       child.generation++;
-      child.isTrial = false;
+      child.trial = null;
       this.living.set(id, { ...newProcess(child.generation, Infinity), isReady: true });
     }
     this.#take(isPossible ? "adopt" : "none", () => {
@@ -180,7 +240,8 @@ export class SupervisorModel {
     if (process === undefined) throw new Error(`${id} does not live`);
     this.living.delete(id);
     const failure = this.supervisor.failureBy(id, process.generation, exit, this.nowMs);
-    const ended: Ended = { id, isAnswered: false, directive, failure, ...this.#outcomes(id, process, exit.kind, own) };
+    const outcomes = this.#outcomes(id, process, exit.kind, own);
+    const ended: Ended = { id, isAnswered: false, wasReady: process.isReady, directive, failure, ...outcomes };
     this.#ended = ended;
     const at = { nowMs: this.nowMs, random, directive };
     this.#take("exited", () => this.supervisor.exited(id, process.generation, exit, at));
@@ -257,6 +318,7 @@ export class SupervisorModel {
     if (this.isHalted) complain("a halted supervisor starts nothing", facts);
     if (this.living.has(id)) complain("one incarnation at a time", facts);
     if (!child.wanted) complain("only wanted children start", facts);
+    if (child.plan.isSingleton === true && !child.isElected) complain("a singleton starts only if elected", facts);
     if (generation !== child.generation + 1) complain("generations count by one", facts);
     if (this.nowMs < child.notBeforeMs) complain("no start before its delay is over", facts);
     if (this.isSequential) this.#assertTurnToStart(id);
@@ -330,30 +392,32 @@ export class SupervisorModel {
 
   /** What may follow this end. */
   #outcomes(id: string, process: Process, kind: ExitKind, own: ExitKind | null) {
-    const { wanted, isTrial, plan } = this.#known(id);
+    const { wanted, trial, plan } = this.#known(id);
     const wasTold = process.isStopping && (!process.isOwnEnd || process.isCycled);
     if (this.isHalted || !wanted) return { allowed: ["terminated"], counts: false };
     if (wasTold) return { allowed: ["restarting"], counts: false };
-    if (isTrial) return { allowed: ["finished"], counts: false };
+    if (trial !== null && !process.isRepeated) return { allowed: ["finished"], counts: false };
     // Its own word, its exit, or what it was killed for: whichever the end is attributed to.
     const kinds = process.isOwnEnd
       ? [kind, own ?? "failed", ...(process.isKilled ? (["failed"] as const) : [])]
       : [kind];
-    const again = (cause: ExitKind): boolean =>
-      plan.restart !== "temporary" &&
-      (plan.restart === "permanent" || cause === "failed" || cause === "dependencyDown");
-    const allowed = kinds.flatMap((cause): readonly string[] => (again(cause) ? RESTARTED : ["finished"]));
+    const restarted = trial === null ? RESTARTED : ["restarting", "finished"];
+    const allowed = kinds.flatMap((cause): readonly string[] =>
+      callsForRestart(plan, cause) ? restarted : ["finished"],
+    );
     return { allowed, counts: true };
   }
 
   #decided(decision: SupervisionDecision): void {
     const ended = this.#ended;
-    if (ended?.id === decision.id && !ended.isAnswered) this.#answered(decision, ended);
+    const isOpen = ended?.id === decision.id && !ended.isAnswered;
+    if (isOpen && decision.decision === "ready") return this.#passedByStop(ended);
+    if (isOpen) this.#answered(decision, ended);
     else if (RESTARTED.includes(decision.decision)) complain("only an end calls for a restart", decision);
     const child = this.declared.get(decision.id);
     if (child === undefined) return;
     // Its user is told, and it is not tried again.
-    if (child.isTrial && decision.decision === "terminated") Object.assign(child, { isOver: true, isTrial: false });
+    if (child.trial !== null && decision.decision === "terminated") Object.assign(child, { isOver: true, trial: null });
     const { childIntensity, periodMs } = this.options;
     const left = {
       child: Math.max(0, childIntensity - within(child.restarts, this.nowMs, periodMs)),
@@ -364,37 +428,65 @@ export class SupervisorModel {
     }
   }
 
+  /** A crash after which `onFailure` stops the child cannot fail the supervisor, so `startChild` resolves. */
+  #passedByStop({ id, counts, directive }: Ended): void {
+    const child = this.#known(id);
+    if (child.trial !== "new" || !counts || directive !== "stop") complain("a child that is gone is not ready", id);
+    child.trial = null;
+  }
+
   #answered(decision: SupervisionDecision, ended: Ended): void {
     ended.isAnswered = true;
     const hasFailed = ended.counts && (decision.exit === "failed" || decision.exit === "dependencyDown");
     if (hasFailed !== (ended.failure !== null))
       complain("a failure is decided upon, nothing else", { decision, ended });
     const isDirected = hasFailed && ended.directive !== "restart";
-    const allowed = isDirected ? [DIRECTED[ended.directive]] : ended.allowed;
-    if (!allowed.includes(decision.decision)) complain("this does not follow from its end", { decision, ended });
     const child = this.#known(decision.id);
-    if (decision.decision === "finished") Object.assign(child, { isOver: true, isTrial: false });
-    if (ended.counts && !isDirected && RESTARTED.includes(decision.decision)) this.#counted(child, decision);
+    const directed = child.trial === null ? DIRECTED[ended.directive] : "finished";
+    const allowed = isDirected ? [directed] : ended.allowed;
+    if (isDirected && ended.directive === "stop" && child.trial !== null) complain("a stopped trial has passed", ended);
+    if (!allowed.includes(decision.decision)) complain("this does not follow from its end", { decision, ended });
+    const isCounted =
+      ended.counts && !isDirected && decision.exit !== null && callsForRestart(child.plan, decision.exit);
+    if (isCounted && child.trial !== null) this.#countedInTrial(child, decision);
+    else if (isCounted) this.#counted(child, decision, ended);
+    if (decision.decision === "finished") Object.assign(child, { isOver: true, trial: null });
   }
 
   get #intensity(): number {
     return this.options.intensity ?? Math.max(10, this.declared.size);
   }
 
-  #counted(child: Declared, { decision, exit, delayMs }: SupervisionDecision): void {
+  /** A crash in a first step uses only the child's own budget, and restarts no sibling. */
+  #countedInTrial(child: Declared, { decision, exit, delayMs }: SupervisionDecision): void {
+    const { childIntensity, periodMs } = this.options;
+    if (exit !== "dependencyDown") child.restarts.push(this.nowMs);
+    const isTooMany = exit !== "dependencyDown" && within(child.restarts, this.nowMs, periodMs) > childIntensity;
+    const expected = isTooMany ? "finished" : "restarting";
+    if (decision !== expected) complain(`the trial should be ${expected}`, { decision, exit });
+    child.notBeforeMs = this.nowMs + (delayMs ?? 0);
+  }
+
+  #counted(child: Declared, { decision, exit, delayMs, attempt }: SupervisionDecision, { wasReady }: Ended): void {
     const { childIntensity, periodMs, cooldownMs, backoff } = this.options;
     if (exit !== "dependencyDown") for (const list of [child.restarts, this.restarts]) list.push(this.nowMs);
     const isTooMany =
       exit !== "dependencyDown" &&
       (within(child.restarts, this.nowMs, periodMs) > childIntensity ||
         within(this.restarts, this.nowMs, periodMs) > this.#intensity);
-    const expected = isTooMany ? (cooldownMs === null ? "escalated" : "cooling") : "restarting";
+    const isSingleton = child.plan.isSingleton === true;
+    // Such a singleton spends its backoff outside the election.
+    const isStuck = isSingleton && (exit === "dependencyDown" || !wasReady) && attempt > childIntensity;
+    const beyondLimit = cooldownMs === null ? "escalated" : "cooling";
+    const withinLimit = isStuck ? "cooling" : "restarting";
+    const expected = isTooMany ? beyondLimit : withinLimit;
     if (decision !== expected) complain(`it should be ${expected}`, { decision, exit });
-    if (decision === "cooling") {
+    child.isCooling = isSingleton && decision === "cooling";
+    if (isTooMany && decision === "cooling") {
       child.restarts = [];
       this.restarts = [];
       if (delayMs !== cooldownMs) complain("it rests for the cooldown", { delayMs });
-    } else if (decision === "restarting") {
+    } else if (!isTooMany) {
       const isInside = delayMs !== null && delayMs >= backoff.baseMs && delayMs <= backoff.maxMs;
       if (!isInside) complain("the delay is within its bounds", { delayMs });
     }
@@ -449,7 +541,8 @@ export class SupervisorModel {
     if (this.isHalted && isScheduled) complain("a halted supervisor schedules nothing", id);
     if (own.history.length > this.options.childIntensity + 1) complain("a history is bounded", own.history.length);
     const isLost = !this.isHalted && !child.wanted && !child.isOver && child.plan.restart !== "temporary";
-    if (isLost) complain("no child is lost", id);
+    if (child.plan.isSingleton === true) this.#checkSingleton(id, child, process);
+    else if (isLost) complain("no child is lost", id);
     const { isDynamic, restart } = child.plan;
     const isGone = process === undefined && !child.wanted && (isDynamic || restart === "temporary");
     if (isGone) complain("who ended for good and cannot come back is forgotten", id);
@@ -458,6 +551,19 @@ export class SupervisorModel {
     const isTold = process === undefined || child.wanted || process.isStopping || this.isSequential;
     if (!isTold) complain("who is unwanted is told to end", id);
     this.#checkWake(id, child, process);
+  }
+
+  #checkSingleton(id: string, child: Declared, process: Process | undefined): void {
+    const { supervisor } = this;
+    const isCooled = this.#operation === "tick" && child.notBeforeMs <= this.nowMs;
+    if (this.isHalted || child.isOver || isCooled) child.isCooling = false;
+    const isCandidate = process !== undefined || !(this.isHalted || child.isOver || child.isCooling);
+    if (supervisor.isCandidate(id) !== isCandidate)
+      complain("a singleton stands while it lives or may run", { id, child });
+    if (child.isCooling && supervisor.wakeAtMs > child.notBeforeMs) complain("it wakes in time", id);
+    if (!isCandidate) child.isElected = false;
+    if (!child.isElected && child.wanted) complain("a singleton is wanted only while elected", id);
+    if (!child.wanted && !child.isOver && child.isMissed) complain("a standby is not missed", id);
   }
 
   #checkWake(id: string, child: Declared, process: Process | undefined): void {
@@ -480,7 +586,12 @@ export class SupervisorModel {
 }
 
 function newProcess(generation: number, dueAtMs: number): Process {
-  return { generation, isReady: false, isStopping: false, isOwnEnd: false, isCycled: false, isKilled: false, dueAtMs };
+  const ending = { isStopping: false, isOwnEnd: false, isCycled: false, isKilled: false };
+  return { generation, isReady: false, isRepeated: false, ...ending, dueAtMs };
+}
+
+function callsForRestart({ restart }: ChildPlan, cause: ExitKind): boolean {
+  return restart !== "temporary" && (restart === "permanent" || cause === "failed" || cause === "dependencyDown");
 }
 
 function within(times: readonly number[], nowMs: number, periodMs: number): number {

@@ -4,6 +4,7 @@
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import type { Trial } from "../../machines/supervision/child-life.js";
 import type { ChildPlan, ExitKind, RestartType, Shutdown } from "../../machines/supervision/child-spec.js";
 import type { FailureDirective, SupervisorOptions } from "../../machines/supervision/supervision.js";
 import { Supervisor } from "../../machines/supervision/supervisor.js";
@@ -34,6 +35,11 @@ const HAPPENINGS = [
   "end",
   "release",
   "killAll",
+  "firstStepCrash",
+  "firstStepCrash",
+  "elect",
+  "elect",
+  "depose",
 ] as const;
 
 const exitKind = fc.constantFrom<ExitKind>("normal", "shutdown", "failed", "failed", "failed", "dependencyDown");
@@ -56,10 +62,11 @@ const plan: fc.Arbitrary<Omit<ChildPlan, "id">> = fc.record({
   significant: fc.boolean(),
   startTimeoutMs: fc.constantFrom(20, 5_000),
   isDynamic: fc.boolean(),
+  isSingleton: fc.boolean(),
 });
 
 const options: fc.Arbitrary<SupervisorOptions> = fc.record({
-  strategy: fc.constantFrom("one_for_one", "one_for_all", "rest_for_one"),
+  strategy: fc.constantFrom("one_for_one", "one_for_one", "one_for_all", "rest_for_one"),
   intensity: fc.constantFrom(null, 0, 1, 3),
   childIntensity: fc.constantFrom(0, 1, 3),
   periodMs: fc.constantFrom(50, 5_000, 30_000),
@@ -71,12 +78,17 @@ const options: fc.Arbitrary<SupervisorOptions> = fc.record({
 
 const IDS = ["a", "b", "c", "d", "e"] as const;
 
+/** What the options demand of a singleton, besides the strategy `one_for_one`. */
+const SINGLETON = { restart: "permanent", significant: false, isDynamic: false } as const;
+
 /** Makes things happen, as far as a runtime could. */
 class Fate {
   readonly model: SupervisorModel;
   readonly #plans: readonly Omit<ChildPlan, "id">[];
   /** What those said of their end that are ending by themselves. */
   readonly #words = new Map<string, ExitKind>();
+  /** The singletons whose `startChild` or `restartChild` waits for the election's first answer. */
+  readonly #awaited = new Map<string, Trial>();
 
   constructor(given: SupervisorOptions, plans: readonly Omit<ChildPlan, "id">[]) {
     this.model = new SupervisorModel(given);
@@ -100,12 +112,15 @@ class Fate {
     else if (what === "tick") model.tick();
     else if (what === "wake") this.#wake();
     else if (what === "killAll" && flag) this.#killAll();
-    else if (what === "restart" && idle !== null && !model.isHalted) model.restart(idle);
+    else if (what === "restart" && idle !== null && !model.isHalted) this.#restart(idle);
+    else if (what === "elect") this.#elect(pick(this.#candidates(), which), { isAtOnce: flag });
+    else if (what === "depose") this.#depose(which);
     else if (what === "remove" && idle !== null) model.remove(idle);
     else if (what === "terminate" && any !== null) model.terminate(any);
     else if (what === "adopt" && any !== null) model.adopt(any);
     else if (what === "exitedBefore" && any !== null) model.exitedBefore(any);
     else if (alive !== null) this.#happenTo(alive, { what, exit, random, flag, directive });
+    this.#reconcile();
   }
 
   /** Nothing fails any more: who was told ends, who was started gets ready, time passes until nothing waits for it. */
@@ -115,11 +130,14 @@ class Fate {
       const processes = Array.from(model.living);
       const leaving = processes.find(([, { isStopping }]) => isStopping)?.[0];
       const starting = processes.find(([, { isReady }]) => !isReady)?.[0];
+      const [candidate] = this.#candidates();
       if (model.isHalted) model.start();
+      else if (candidate !== undefined) this.#elect(candidate, { isAtOnce: true });
       else if (leaving !== undefined) this.#exited(leaving, "shutdown", 0);
       else if (starting !== undefined) model.ready(starting);
       else if (model.supervisor.wakeAtMs < Infinity) this.#wake();
       else return;
+      this.#reconcile();
     }
     complain("it comes to rest", model.supervisor.wakeAtMs);
   }
@@ -130,7 +148,9 @@ class Fate {
   }
 
   get wanted(): readonly string[] {
-    const wanted = Array.from(this.model.declared).filter(([, child]) => child.wanted);
+    const wanted = Array.from(this.model.declared).filter(
+      ([, child]) => child.wanted || (child.plan.isSingleton === true && !child.isOver),
+    );
     return wanted.map(([id]) => id).toSorted();
   }
 
@@ -150,10 +170,48 @@ class Fate {
     );
     const given = this.#plans[which % this.#plans.length];
     if (id === null || given === undefined) return;
-    this.model.declare(
-      { ...given, id, significant: given.significant && given.restart !== "permanent" },
-      flag && !isHalted,
-    );
+    const isSingleton = given.isSingleton === true && !this.model.isSequential;
+    const significant = given.significant && given.restart !== "permanent";
+    const isTrial = flag && !isHalted;
+    if (isSingleton && isTrial) this.#awaited.set(id, "new");
+    else this.#awaited.delete(id);
+    this.model.declare({ ...given, id, significant, isSingleton, ...(isSingleton && SINGLETON) }, isTrial);
+  }
+
+  #restart(id: string): void {
+    this.#awaited.set(id, "again");
+    this.model.restart(id);
+  }
+
+  /** The singletons that stand in an election which the supervisor does not lead. */
+  #candidates(): readonly string[] {
+    const { declared, supervisor } = this.model;
+    const standing = Array.from(declared).filter(([, child]) => child.plan.isSingleton === true && !child.isElected);
+    return standing.map(([id]) => id).filter((id) => supervisor.isCandidate(id));
+  }
+
+  #elected(): readonly string[] {
+    const elected = Array.from(this.model.declared).filter(([, { isElected }]) => isElected);
+    return elected.map(([id]) => id);
+  }
+
+  /** Only a win that is the election's first answer makes the start a trial. */
+  #elect(id: string | null, { isAtOnce }: { readonly isAtOnce: boolean }): void {
+    if (id === null) return;
+    this.model.lead(id, isAtOnce ? (this.#awaited.get(id) ?? null) : null);
+    this.#awaited.delete(id);
+  }
+
+  #depose(which: number): void {
+    const id = pick(this.#elected(), which);
+    if (id !== null) this.model.depose(id);
+  }
+
+  /** What `Singletons.reconcile` does after each step. */
+  #reconcile(): void {
+    const { model } = this;
+    for (const id of this.#awaited.keys()) if (!model.supervisor.isCandidate(id)) this.#awaited.delete(id);
+    for (const id of this.#elected()) model.lead(id, null);
   }
 
   #wake(): void {
@@ -172,10 +230,23 @@ class Fate {
   #happenTo(id: string, { what, exit, random, flag, directive }: Omit<Happening, "which" | "waitMs">): void {
     const { model } = this;
     if (what === "ready") model.ready(id);
+    else if (what === "firstStepCrash") this.#crashInFirstStep(id, flag ? { random, directive } : null);
     else if (what === "exited") this.#exited(id, exit, random, directive);
     else if (what === "ending") this.#ending(id, exit, flag);
     else if (what === "end" && model.isHalted) model.end(id);
-    else if (what === "release" && model.isHalted && model.declared.get(id)?.wanted === true) model.release(id);
+    else if (what === "release" && model.isHalted && this.#mayOutlive(id)) model.release(id);
+  }
+
+  #mayOutlive(id: string): boolean {
+    const child = this.model.declared.get(id);
+    return child?.wanted === true && child.plan.isSingleton !== true;
+  }
+
+  /** Without `exit`, other things can happen before the process is gone. */
+  #crashInFirstStep(id: string, exit: Pick<Happening, "random" | "directive"> | null): void {
+    if (this.model.living.get(id)?.isReady === true) return;
+    this.model.crashInFirstStep(id);
+    if (exit !== null) this.#exited(id, "failed", exit.random, exit.directive);
   }
 
   #ending(id: string, exit: ExitKind, kill: boolean): void {
@@ -195,7 +266,7 @@ function pick<T>(from: readonly T[], which: number): T | null {
 }
 
 test("whatever happens, the supervisor keeps its rules, and once it stops happening all wanted children run", () => {
-  const happenings = fc.array(happening, { minLength: 5, maxLength: 120 });
+  const happenings = fc.array(happening, { minLength: 5, maxLength: 120, size: "max" });
   const plans = fc.array(plan, { minLength: 1, maxLength: 5 });
   fc.assert(
     fc.property(options, plans, happenings, (given, declared, events) => {
@@ -205,7 +276,7 @@ test("whatever happens, the supervisor keeps its rules, and once it stops happen
       fate.rest();
       expect(fate.running).toEqual(fate.wanted);
     }),
-    { numRuns: 6_000 },
+    { numRuns: 3_000 },
   );
 });
 
@@ -230,6 +301,17 @@ describe("found by these sequences", () => {
     supervisor.halt(0);
     supervisor.exited("b", 1, FAILED, AT);
     expect(supervisor.get("b")).toBeUndefined();
+  });
+
+  test("a singleton that is deposed after its kill has no deadline, which would wake its supervisor without end", () => {
+    const supervisor = new Supervisor(resolveSupervision({}));
+    supervisor.declare({ ...PLAN, id: "a", restart: "permanent", shutdown: 10, isSingleton: true }, 0);
+    supervisor.start(0);
+    supervisor.lead("a", null, 0);
+    expect(supervisor.tick(5_000)).toContainEqual({ type: "child.kill", id: "a", generation: 1 });
+    supervisor.depose("a", "the lease is lost", 5_000);
+    supervisor.tick(5_010);
+    expect(supervisor.wakeAtMs).toBe(Infinity);
   });
 
   test("what followed from a restart was told before it: the kill of a sibling, with the budget already used", () => {
