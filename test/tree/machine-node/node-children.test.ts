@@ -206,6 +206,19 @@ describe("a child in another process", () => {
     expect(heard).toEqual(["a up 1/0", "hello", "a down 1/0", "a up", "quick"]);
   });
 
+  it("has no event arrive after its end, although the parent still validates it", async () => {
+    const validated = (): Promise<boolean> =>
+      new Promise((resolve) => void world.clock.setTimeout(() => resolve(true), 3_000));
+    const events = z.looseObject({ type: z.string() }).refine(validated);
+    const { world, heard, add, logged } = following({ machineOptions: { events } });
+    const child = add("hq.a", worker());
+    await world.run(1_000);
+    void child.stop();
+    await world.run(10_000);
+    expect(heard).toEqual(["a up 1/0", "a leaving 1/0", "a down 1/0"]);
+    expect(logged("machine.dropped")).toMatchObject([{ type: "hello" }]);
+  });
+
   it.for(["signal", "drain"])("is leaving at a %s, and then down", async (how) => {
     const { world, heard, child } = await joined();
     if (how === "signal") announceSignal(child);

@@ -101,6 +101,11 @@ export class ChildNews implements ChildRunsPort {
     if (this.#current.get(id)?.status === "done") this.#current.delete(id);
   }
 
+  /** Whether the machine invokes `nodeChildren`, and the node at this path is below its own. */
+  follows(path: string): boolean {
+    return this.#invocations.size > 0 && Boolean(pathBelow(this.path, path));
+  }
+
   /** Call it before the machine gets an event from the node at this path (CHN2). */
   sendBeforeEventOf(path: string): void {
     const id = pathBelow(this.path, path);
