@@ -1,6 +1,7 @@
 /** The known bugs of the simulators still fit the sources. */
 import { readFile } from "node:fs/promises";
 import { expect, it } from "vitest";
+import { CHILDREN_MUTATIONS } from "./children/mutations.js";
 import { CONFINED_MUTATIONS } from "./confined/mutations.js";
 import { FLEET_MUTATIONS } from "./fleet/mutations.js";
 import { LINK_MUTATIONS } from "./links/mutations.js";
@@ -19,6 +20,7 @@ const ALL = [
   ...CONFINED_MUTATIONS,
   ...LINK_MUTATIONS,
   ...MACHINE_MUTATIONS,
+  ...CHILDREN_MUTATIONS,
   ...RELEASE_MUTATIONS,
   ...AGREEMENT_MUTATIONS,
   ...APP_MUTATIONS,

@@ -11,6 +11,7 @@ import { TURNS } from "../tasks/backlog/turns/simulation.js";
 import { BOARDS } from "../tasks/simulation/simulation.js";
 import { WORKFLOWS } from "../workflows/simulation/simulation.js";
 import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
+import { CHILDREN } from "./children/simulation.js";
 import { CLIENTS } from "./clients/simulation.js";
 import { CONFINED } from "./confined/simulation.js";
 import { explain } from "./explain.js";
@@ -65,6 +66,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   confined: CONFINED,
   links: LINKS,
   machines: MACHINES,
+  children: CHILDREN,
   pools: POOLS,
   routes: ROUTES,
   tasks: BOARDS,

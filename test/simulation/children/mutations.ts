@@ -1,0 +1,61 @@
+/** Known bugs of `nodeChildren` and of the list. */
+import type { Edit, Mutation } from "../mutations/mutation.js";
+
+const known = (name: string, bug: string, edit: Edit): Mutation => ({ name, bug, edits: [edit], withinSeeds: 100 });
+
+const CHILD_RUNS = "src/tree/node/children/child-runs.ts";
+const CHILD_NEWS = "src/tree/node/machine/child-news.ts";
+const LISTED_CHILDREN = "src/tree/node/machine/listed-children.ts";
+
+const OF_RUNS = [
+  known("end-is-merged", "the up of a successor replaces an end that still waits", {
+    file: CHILD_NEWS,
+    find: "if (!isEnd(event) && latest?.status === status) waiting.pop();",
+    replace: "if (!isEnd(event)) waiting.pop();",
+  }),
+  known("state-of-predecessor", "a machine that restarts in its process is up with its predecessor's state", {
+    file: CHILD_RUNS,
+    find: "link.reportedBoot === boot && link.reportedRestarts === restarts",
+    replace: "link.reportedBoot === boot",
+  }),
+];
+
+const OF_EVENTS = [
+  known("event-releases-successor", "an event of a run that has ended first releases the news up to the last up", {
+    file: CHILD_NEWS,
+    find: "const id = pathBelow(this.path, path);",
+    replace: `const id = pathBelow(this.path, path);
+      const waiting = this.#waiting.get(id) ?? [];
+      for (const news of waiting.splice(0, waiting.findLastIndex(({ event }) => !isEnd(event)) + 1)) this.#publish(news);`,
+  }),
+  known("crashed-machine-speaks", "a restarted machine's node delivers the events of the machine that has crashed", {
+    file: CHILD_RUNS,
+    find: "const restarts = restartsIn(meta);",
+    replace: "const restarts = Math.max(restartsIn(meta), link.machineRestarts);",
+  }),
+  known("abandoned-event-arrives", "an event whose call was given up during its validation follows its run's end", {
+    file: "src/tree/node/machine/host.ts",
+    find: "call.signal.throwIfAborted();",
+    replace: ";",
+  }),
+];
+
+const OF_LISTS = [
+  known("event-follows-path", "an event for a listed child goes to whichever child has its path by then", {
+    file: "src/tree/node/machine/outbox.ts",
+    find: "const addressee = this.#projections?.addresseeOf(this.#childTowards(path));",
+    replace: "const addressee = undefined;",
+  }),
+  known("removal-unseen", "a finished child that is removed and listed again in one iteration stays down", {
+    file: LISTED_CHILDREN,
+    find: "if (!isRead) this.#list.glance(",
+    replace: "if (false) this.#list.glance(",
+  }),
+  known("refill-restarts", "emptying and refilling the list in one iteration restarts a running child", {
+    file: LISTED_CHILDREN,
+    find: 'if (decision === "finished" || ',
+    replace: 'if (decision === "ready" || decision === "finished" || ',
+  }),
+];
+
+export const CHILDREN_MUTATIONS: readonly Mutation[] = [...OF_RUNS, ...OF_EVENTS, ...OF_LISTS];
