@@ -19,10 +19,10 @@ const OF_EVENTS = [
     find: "this.#queues.get(path) ?? this.#open(path)",
     replace: "this.#open(path)",
   }),
-  known("event-misses-successor", "an event for a successor is sent before that child has started", {
-    file: OUTBOX,
-    find: 'queue.addressee?.state === "coming"',
-    replace: "false",
+  known("event-misses-successor", "an event for a successor goes to its predecessor", {
+    file: "src/tree/node/machine/listed-children.ts",
+    find: "if (this.#list.isStarted(entry)) return",
+    replace: "if (this.#started.has(id)) return",
   }),
   known("event-awaits-unknown", "an event waits for a target that the tree does not know", {
     file: OUTBOX,
