@@ -4,7 +4,7 @@ import { type AnyEventObject, assign, createActor, createMachine, sendParent, se
 import { z } from "zod";
 import { createClient, createNode, machineAt, type Node, nodeChildren, pool } from "../../../src/index.js";
 import { announceSignal } from "../../../src/tree/node/signals.js";
-import { stage } from "./stage.js";
+import { puppet, stage } from "./stage.js";
 
 function describeEvent({ type, id, status, reported, output }: AnyEventObject): string {
   if (type !== "node.child") return type;
@@ -217,6 +217,22 @@ describe("a child in another process", () => {
     await world.run(10_000);
     expect(heard).toEqual(["a up 1/0", "a leaving 1/0", "a down 1/0"]);
     expect(logged("machine.dropped")).toMatchObject([{ type: "hello" }]);
+  });
+
+  it("starts when it is listed, although an earlier process has announced itself and never come", async () => {
+    const children = ({ context }: { context: { ids: string[] } }) => context.ids.map((id) => ({ id }));
+    const supervision = { template: { machine: createMachine({}) } };
+    const { world, add } = stage();
+    const hq = add("hq", { machine: puppet({ ids: [] }), machineOptions: { children }, supervision });
+    await world.run(1_000);
+    world.network.cut(["hq"], ["hq.a"]);
+    add("hq.a");
+    await world.run(500);
+    world.kill("hq.a");
+    expect(hq.child("a")).toMatchObject({ link: "absent" });
+    void machineAt(hq, "hq").send({ type: "step", context: { ids: ["a"] } });
+    await world.run(1_000);
+    expect(hq.child("a")).toMatchObject({ link: "alive" });
   });
 
   it.for(["signal", "drain"])("is leaving at a %s, and then down", async (how) => {
