@@ -13,11 +13,14 @@ interface Listing extends Entry {
   /** The latest run. */
   run: Run | null;
   isFinishHeard: boolean;
+  /** It was listed again before the machine heard of its run's finish. The node may have known, and begun a new listing. */
+  mayBeRenewed: boolean;
 }
 
 interface SentOrder {
   readonly listing: Listing;
   readonly isEvent: boolean;
+  readonly mayBeForNext: boolean;
   hasArrived: boolean;
 }
 
@@ -40,7 +43,7 @@ export class ListModel {
   }
 
   list({ id, args }: Entry): void {
-    this.#listings.set(id, { id, args, run: null, isFinishHeard: false });
+    this.#listings.set(id, { id, args, run: null, isFinishHeard: false, mayBeRenewed: false });
   }
 
   unlist(id: string): void {
@@ -51,12 +54,13 @@ export class ListModel {
   relisted(id: string): void {
     const listing = this.#listings.get(id);
     if (listing?.isFinishHeard === true) this.list(listing);
+    else if (listing?.run?.end === "finished") listing.mayBeRenewed = true;
   }
 
   started(run: Run): void {
     const listing = this.#listings.get(run.id);
     if (listing?.args.version !== run.version) return;
-    Object.assign(listing, { run, isFinishHeard: false });
+    Object.assign(listing, { run, isFinishHeard: false, mayBeRenewed: false });
     this.#listingOf.set(run, listing);
   }
 
@@ -72,7 +76,8 @@ export class ListModel {
 
   sent(id: string, { orderId }: Order, { isEvent }: Pick<SentOrder, "isEvent">): void {
     const listing = this.#listings.get(id);
-    if (listing !== undefined) this.#orders.set(orderId, { listing, isEvent, hasArrived: false });
+    if (listing !== undefined)
+      this.#orders.set(orderId, { listing, isEvent, mayBeForNext: listing.mayBeRenewed, hasArrived: false });
   }
 
   /** Ignores the orders of another start of the parent's machine. */
@@ -80,7 +85,7 @@ export class ListModel {
     const sent = this.#orders.get(orderId);
     if (sent === undefined) return;
     const { listing } = sent;
-    const isSameListing = (this.#listingOf.get(run) ?? listing) === listing;
+    const isSameListing = sent.mayBeForNext || (this.#listingOf.get(run) ?? listing) === listing;
     if (run.version !== listing.args.version || !isSameListing)
       this.#history.breaks(
         "reaches-entry",
