@@ -114,16 +114,24 @@ export class Family {
   /** Starts a process of an independent child. If one lives already, that is a takeover. */
   boot(id: string): void {
     this.history.note(`a process of ${id} boots`);
-    const claimants = (): SimulatedHost[] => [...this.#claimants].filter(({ name }) => name === id);
-    for (const former of claimants()) this.runs.takenOver.add(former);
     const { host } = this.#spawn(id, `${PARENT}.${id}`, UNLISTED);
     this.#claimants.add(host);
+    this.#noteClaim(host);
     host.onKilled(() => {
       this.clock.setTimeout(() => this.#claimants.delete(host), IN_FLIGHT_MS);
       this.clock.setTimeout(() => {
-        if (!claimants().some(({ isAlive }) => isAlive)) this.boot(id);
+        if (!this.#claimantsOf(id).some(({ isAlive }) => isAlive)) this.boot(id);
       }, this.dice.durationMs(15_000));
     });
+  }
+
+  #claimantsOf(id: string): SimulatedHost[] {
+    return [...this.#claimants].filter(({ name }) => name === id);
+  }
+
+  /** Call it when a process boots and when it is admitted, because the parent may admit two processes in either order. */
+  #noteClaim(host: SimulatedHost): void {
+    for (const other of this.#claimantsOf(host.name)) if (other !== host) this.runs.takenOver.add(other);
   }
 
   #spawn(computer: string, path: string, input: Args): { readonly host: SimulatedHost; readonly node: Node } {
@@ -179,6 +187,7 @@ export class Family {
           hasMetOutage: this.isOutage,
         };
         history.note(`${name} starts`);
+        if (!runs.all.some((earlier) => earlier.host === host)) this.#noteClaim(host);
         runs.add(run);
         this.parent?.list.started(run);
       },
