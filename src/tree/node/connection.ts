@@ -34,21 +34,25 @@ function tell(node: NodeParts, connected: boolean): void {
   const { emitter, owner } = node.core;
   // A closed transport does not come back, and the node reports it as `transport.closed`.
   const isClosed = owner === null;
-  if (connected || !isClosed) logChange(node.core, connected);
+  if (connected) logReconnection(node.core);
+  else if (!isClosed) logDisconnection(node.core);
   if (node.uplink === null) witnessRootConnection(node, { connected });
   node.incidents?.tellSoon();
   emitter.emit("transport.changed", { connected });
 }
 
-function logChange(core: NodeCore, connected: boolean): void {
-  const { log, path } = core;
-  const fields = { event: connected ? "transport.reconnected" : "transport.disconnected", path };
-  const text = connected
-    ? "the transport is connected again"
-    : "the transport is disconnected; no peer is declared dead meanwhile";
-  if (!isFirstToLogConnection(core, { connected })) log.debug(fields, text);
-  else if (connected) log.info(fields, text);
-  else log.warn(fields, text);
+function logReconnection(core: NodeCore): void {
+  const fields = { event: "transport.reconnected", path: core.path };
+  const text = "the transport is connected again";
+  if (isFirstToLogConnection(core, { connected: true })) core.log.info(fields, text);
+  else core.log.debug(fields, text);
+}
+
+function logDisconnection(core: NodeCore): void {
+  const fields = { event: "transport.disconnected", path: core.path };
+  const text = "the transport is disconnected; no peer is declared dead meanwhile";
+  if (isFirstToLogConnection(core, { connected: false })) core.log.warn(fields, text);
+  else core.log.debug(fields, text);
 }
 
 /** Repeats what may have been lost in the outage. */
