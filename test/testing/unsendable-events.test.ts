@@ -5,7 +5,7 @@ import { createNode, sendToNode } from "../../src/index.js";
 import { testNode } from "../../src/testing/index.js";
 
 it.each([
-  ["holds an Error", sendParent({ type: "jammed", error: new Error("dry") }), /event\.error is an instance of Error/],
+  ["holds a Set", sendParent({ type: "jammed", valves: new Set([1]) }), /event\.valves is an instance of Set/],
   ["has an invalid target", sendToNode("BRK/B", { type: "tick" }), /BRK\/B/],
 ])("fails if an event %s", async (_, actions, reason) => {
   const machine = createMachine({ on: { start: { actions } } } as never);
