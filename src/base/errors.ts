@@ -960,7 +960,8 @@ export class NodeTestError extends FractalTreeError {
     const { node, path, reason, seed } = details;
     const withSeed = seed === undefined ? "" : ` (seed ${seed})`;
     const steps = path.map((step, place) => `  ${place + 1}. ${step}\n`).join("");
-    super("NODE_TEST_FAILED", `node ${node} fails on this path${withSeed}:\n${steps}${reason}`, options);
+    const advice = seed === undefined ? "" : "\nTo run only this path, pass this text as the option replay.";
+    super("NODE_TEST_FAILED", `node ${node} fails on this path${withSeed}:\n${steps}${reason}${advice}`, options);
     if (seed !== undefined) this.seed = seed;
     this.node = node;
     this.path = path;

@@ -32,8 +32,8 @@ it("with --stay, ends at a signal", async () => {
   expect((await running).stdout).toContain("Dashboard: http://127.0.0.1:");
 });
 
-it("the generated test of the venue passes", async () => {
-  const file = join(import.meta.dirname, "../../examples/feeds/venue.test.ts");
+it.each(["venue", "tree"])("the generated test of the %s passes", async (name) => {
+  const file = join(import.meta.dirname, `../../examples/feeds/${name}.test.ts`);
   const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", "--test-reporter=tap", file]);
   expect(stdout).toMatch(/^# pass 1\n# fail 0$/m);
 });

@@ -1,4 +1,4 @@
-/** Names the transitions of a machine, so that a test can list those that it has never taken. */
+/** Reads the transitions of a machine, so that a test can list what it has never taken or entered. */
 import type { AnyStateMachine, AnyTransitionDefinition } from "xstate";
 import {
   definitionsOf,
@@ -12,13 +12,19 @@ export function transitionsOf(machine: AnyStateMachine): readonly AnyTransitionD
   return withDescendants(machine.root).flatMap(definitionsOf);
 }
 
-/** Describes the transitions whose positions are not in `taken`, as in `idle: start [isReady] → running`. */
-export function untakenTransitions(machine: AnyStateMachine, taken: ReadonlySet<number>): readonly string[] {
-  const untaken = describeMachine(machine).transitions.filter((_, position) => !taken.has(position));
-  return untaken.map(describeTransition);
+/** The states that the machine enters at its start, each after its parent. */
+export function initialStatesOf(machine: AnyStateMachine): readonly string[] {
+  const { states } = describeMachine(machine);
+  const entered = new Map(states.slice(0, 1).map(({ path, type }) => [path, type]));
+  for (const { path, parent, type, isInitial } of states) {
+    const parentType = parent === null ? undefined : entered.get(parent);
+    if (parentType === "parallel" || (parentType !== undefined && isInitial)) entered.set(path, type);
+  }
+  return [...entered.keys()].slice(1);
 }
 
-function describeTransition({ from, label, guard, to }: TransitionDescription): string {
+/** As in `idle: start [isReady] → running`. */
+export function describeTransition({ from, label, guard, to }: TransitionDescription): string {
   const condition = guard === null ? "" : ` [${guard}]`;
   const targets = to.length === 0 ? "" : ` → ${to.join(", ")}`;
   return `${from || "any state"}: ${label}${condition}${targets}`;

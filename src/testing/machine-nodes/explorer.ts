@@ -1,0 +1,185 @@
+/**
+ * Takes runs of a node, and learns from each step. A search tells it where to go: it gives a path to follow, and then
+ * chooses among the steps that have not been tried.
+ *
+ * Every step is noted in two graphs, one of situations and one of exact states. A search steers by one of them.
+ */
+import { InvalidOptionError } from "../../base/errors.js";
+import type { NodeUnderTest } from "../nodes/options.js";
+import { UserErrors } from "../user-errors.js";
+import { Coverage } from "./coverage.js";
+import { type Failure, shortened, stepOfLine, toTestError } from "./failing-path.js";
+import { LearnedGraph, type Path, type Vertex } from "./learned-graph.js";
+import { MachineRun } from "./machine-run.js";
+import type { RestingState } from "./resting-states.js";
+import type { MachineTestSettings } from "./options.js";
+import { byExactState, bySituation } from "./resolutions.js";
+import type { RunStep } from "./run-step.js";
+import { stuckStatesOf } from "./stuck-states.js";
+
+/** A _detour_ is a known step towards an untried one, which is cheaper than a new run. A run takes so many in a row. */
+const DETOURS_MAX = 2;
+/** The start and the end of a run take about as long as so many steps. */
+const RUN_COST = 5;
+
+export interface Walk {
+  readonly graph: LearnedGraph;
+  /** Followed as far as it is possible. */
+  readonly path: Path;
+  /** The run ends when the explorer's `cost` has reached this. @default no limit */
+  readonly costMax?: number;
+  /** Picks the next step, or none to end the run. `untried` is never empty. */
+  choose(untried: readonly RunStep[], run: MachineRun): RunStep | undefined;
+  /** Called after each step. @throws InvalidOptionError */
+  stepped?(run: MachineRun): void;
+}
+
+export class Explorer {
+  readonly situations = new LearnedGraph(bySituation());
+  readonly exact = new LearnedGraph(byExactState());
+  readonly coverage: Coverage;
+  pathCount = 0;
+  /** The steps so far, and `RUN_COST` for each run that has ended. */
+  cost = 0;
+  readonly #create: NodeUnderTest;
+  readonly #settings: MachineTestSettings;
+  /** How often a step was new, by situation and step. */
+  readonly #tries = new Map<string, Map<string, number>>();
+
+  constructor(create: NodeUnderTest, settings: MachineTestSettings) {
+    this.#create = create;
+    this.#settings = settings;
+    this.coverage = new Coverage(settings);
+  }
+
+  /** Whether some situation has a later invocation of an actor that has never acted before an earlier one. */
+  get hasUntriedOvertaking(): boolean {
+    return this.exact.vertices.some(({ steps, position }) =>
+      [...steps].some(([id, { isOvertaking }]) => isOvertaking && this.triesOf(position.situation, id) === 0),
+    );
+  }
+
+  /** In how many exact states of this situation the step was tried. */
+  triesOf(situation: string, id: string): number {
+    return this.#tries.get(situation)?.get(id) ?? 0;
+  }
+
+  /** The states from which all steps have been tried, with one context or with all, and none has led out. */
+  deadEnds(): readonly RestingState[] {
+    const { situations, exact, coverage } = this;
+    const nextOf = ({ successors }: Vertex): Iterable<Vertex> => successors;
+    const awaitsTimer = ({ ageing }: Vertex): boolean => [...ageing].some((name) => !coverage.firedTimers.has(name));
+    const hasLostStep = ({ targets }: Vertex): boolean => [...targets.values()].includes(null);
+    const ofSituations = stuckStatesOf(situations.vertices, {
+      nextOf,
+      isOpen: (vertex) => situations.hasUntriedMachineStep(vertex) || awaitsTimer(vertex),
+    });
+    const ofExactStates = stuckStatesOf(exact.vertices, {
+      nextOf,
+      isOpen: (vertex) => exact.hasUntriedMachineStep(vertex) || hasLostStep(vertex),
+    });
+    return [...ofSituations.values(), ...ofExactStates.values()].flat();
+  }
+
+  /** Follows the path as far as it can, and goes on while there is a step to choose. @throws NodeTestError */
+  async walk(walk: Walk): Promise<void> {
+    const { situations, exact } = this;
+    let lastVertex: Vertex | undefined;
+    const failure = await this.#countedAttempt(async (run) => {
+      let atSituation = situations.locate(run);
+      let atExact = exact.locate(run);
+      let detours = 0;
+      while (this.cost < (walk.costMax ?? Infinity)) {
+        const vertex = walk.graph === exact ? atExact : atSituation;
+        const untried = run.steps.filter(({ id }) => walk.graph.isUntried(vertex, id));
+        const planned = plannedStep(run, walk.path);
+        const isDetour = planned === undefined && untried.length === 0;
+        detours = isDetour ? detours + 1 : 0;
+        if (detours > DETOURS_MAX) return;
+        const step = isDetour
+          ? stepWithId(run, walk.graph.stepTowardsUntried(vertex))
+          : (planned ?? walk.choose(untried, run));
+        if (step === undefined) return;
+        const contextBefore: unknown = run.machines.own.machine.view?.context;
+        lastVertex = vertex;
+        if (!atExact.targets.has(step.id)) this.#countTry(run.position.situation, step.id);
+        await this.#take(run, step);
+        atSituation = situations.learn(atSituation, step, run, contextBefore);
+        atExact = exact.learn(atExact, step, run, contextBefore);
+        walk.stepped?.(run);
+      }
+    });
+    if (failure === null) return;
+    const route = (lastVertex && walk.graph.routes().get(lastVertex)) ?? [];
+    const shortcut = [...route, ...failure.run.taken.slice(-1)];
+    throw toTestError(await shortened(failure, shortcut, (path) => this.#retry(path)), this.#settings.seed);
+  }
+
+  /** Takes the steps of a failure's text, once. @throws NodeTestError, InvalidOptionError */
+  async replay(lines: readonly string[]): Promise<void> {
+    const failure = await this.#countedAttempt(async (run) => {
+      for (const line of lines) await this.#take(run, stepOfLine(run, line));
+    });
+    if (failure !== null) throw toTestError(failure, this.#settings.seed);
+  }
+
+  #countTry(situation: string, id: string): void {
+    const tries = this.#tries.get(situation) ?? new Map<string, number>();
+    tries.set(id, (tries.get(id) ?? 0) + 1);
+    this.#tries.set(situation, tries);
+  }
+
+  async #take(run: MachineRun, step: RunStep): Promise<void> {
+    this.cost++;
+    await run.take(step);
+    this.coverage.add(run);
+  }
+
+  /** @throws InvalidOptionError */
+  async #countedAttempt(drive: (run: MachineRun) => Promise<void>): Promise<Failure | null> {
+    this.pathCount++;
+    const failure = await this.#attempt(new UserErrors(), (run) => {
+      this.coverage.begin(run);
+      return drive(run);
+    });
+    this.cost += RUN_COST;
+    if (failure?.error instanceof InvalidOptionError) throw failure.error;
+    return failure;
+  }
+
+  /** Takes those of the steps that are possible, to see whether a shorter path fails too. */
+  #retry(path: Path): Promise<Failure | null> {
+    return this.#attempt(new UserErrors({ isReplay: true }), async (run) => {
+      for (const id of path) {
+        const step = stepWithId(run, id);
+        if (step !== undefined) await run.take(step);
+      }
+    });
+  }
+
+  #attempt(errors: UserErrors, drive: (run: MachineRun) => Promise<void>): Promise<Failure | null> {
+    return errors.observe(async () => {
+      const run = new MachineRun(this.#create, this.#settings, errors);
+      try {
+        await drive(run);
+        await run.tree.close();
+        errors.assertNone();
+        return null;
+      } catch (error) {
+        await run.tree.close().catch(() => {});
+        return { run, error };
+      }
+    });
+  }
+}
+
+/** The path's next step, unless the run has left the path or that step is not possible now. */
+function plannedStep(run: MachineRun, path: Path): RunStep | undefined {
+  const count = run.taken.length;
+  const isOnPath = run.taken[count - 1] === path[count - 1];
+  return isOnPath ? stepWithId(run, path[count]) : undefined;
+}
+
+function stepWithId({ steps }: MachineRun, id: string | undefined): RunStep | undefined {
+  return steps.find((step) => step.id === id);
+}

@@ -1,0 +1,95 @@
+/** The steps that the machines under test can take: a sample event, an outcome of a stand-in, and the next timer. */
+import { describeMachine, durationText } from "../../tree/statechart/describe.js";
+import { copyOf } from "../actors/canonical.js";
+import { outcomesOf } from "../actors/options.js";
+import { describeStep } from "../actors/steps.js";
+import type { TestTree } from "../nodes/test-tree.js";
+import type { MachineTestSettings } from "./options.js";
+import type { Member, MemberTimer, RunMachines } from "./run-machines.js";
+import { nameOfTimer } from "./run-position.js";
+import { type RunStep, WAIT } from "./run-step.js";
+import { sendSample } from "./send-sample.js";
+
+/** How much of a wait the tree lives through. The date jumps over the rest. */
+const LIVED_MS = 10_000;
+
+export class MachineSteps {
+  /** The names of the timers that have fired in this run. */
+  readonly firedTimers = new Set<string>();
+  readonly #tree: TestTree;
+  readonly #machines: RunMachines;
+  readonly #settings: MachineTestSettings;
+
+  constructor(tree: TestTree, machines: RunMachines, settings: MachineTestSettings) {
+    this.#tree = tree;
+    this.#machines = machines;
+    this.#settings = settings;
+  }
+
+  samples(): readonly RunStep[] {
+    return this.#settings.events.map((event) => ({
+      id: describeStep({ type: "send", event, validated: event }),
+      kind: "machine",
+      event,
+      take: () => this.#tree.finish(sendSample(this.#tree.node, copyOf(event))),
+    }));
+  }
+
+  outcomes(): readonly RunStep[] {
+    return this.#machines.running.flatMap((member) => this.#outcomesOf(member));
+  }
+
+  /** Waits for the earliest timer of all machines. Without one, it waits for what real children and actors may do. */
+  wait({ isHealthy }: { readonly isHealthy: boolean }): RunStep {
+    const [timer] = this.#machines.timers;
+    const ms = timer === undefined ? LIVED_MS : Math.max(0, timer.dueAtMs - this.#tree.clock.wallNow());
+    const text = timer === undefined ? `wait ${durationText(ms)}` : describeTimer(timer);
+    // During a setback that has a time limit only the date moves, so that the limit does not end the setback.
+    const livedMs = isHealthy || this.#tree.core.options.recoveryTimeoutMs === null ? Math.min(ms, LIVED_MS) : 0;
+    return { id: WAIT, kind: "machine", text, take: () => this.#wait(ms, livedMs) };
+  }
+
+  #outcomesOf(member: Member): readonly RunStep[] {
+    const { path, prefix, machine } = member;
+    const isOwn = member === this.#machines.own;
+    const standIns = machine.runningStandIns;
+    const ids = new Set<string>();
+    return standIns.flatMap((standIn) => {
+      const { name } = standIn;
+      const number = standIns.filter((other) => other.name === name).indexOf(standIn) + 1;
+      return outcomesOf(this.#settings, standIn, 1).map((outcome): RunStep => {
+        const text = prefix + describeStep({ type: "invocation", name, identity: "", outcome, isUnhandled: false });
+        const isOvertaking = number > 1 && ids.has(text);
+        ids.add(text);
+        return {
+          id: isOvertaking ? `${text} (invocation ${number})` : text,
+          kind: "machine",
+          isOvertaking,
+          event: isOwn && "event" in outcome ? outcome.event : undefined,
+          outcome: { name, ...(!isOwn && { path }), ...outcome },
+          take: () => standIn.act(copyOf(outcome)),
+        };
+      });
+    });
+  }
+
+  async #wait(ms: number, livedMs: number): Promise<void> {
+    const { clock } = this.#tree;
+    // The clock moves only from one timer to the next.
+    clock.setTimeout(() => {}, livedMs);
+    const isInterrupted = await clock.runUntil(() => this.#machines.eventCount > 0, { withinMs: livedMs });
+    if (isInterrupted) return;
+    clock.skip(ms - livedMs);
+    const [next, ...later] = this.#machines.timers;
+    if (next === undefined) return;
+    for (const { held } of later) held.age++;
+    this.firedTimers.add(nameOfTimer(next));
+    next.member.machine.fire(next.held);
+  }
+}
+
+/** In the words of the machine, such as `after backoff`. */
+function describeTimer({ member: { prefix, machine }, event }: MemberTimer): string {
+  const label = describeMachine(machine.original).transitions.find((each) => each.event === event)?.label;
+  return prefix + (label?.startsWith("after ") === true ? label : `the timer for ${event} fires`);
+}
