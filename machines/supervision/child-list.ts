@@ -102,15 +102,13 @@ export class ChildList {
     }
   }
 
-  /** Yields the entries that can start now, the `preferred` ones first. Each counts as started once it has been yielded. */
-  *takeStartable(preferred: Iterable<string> = []): Generator<ListEntry> {
-    for (const ids of [preferred, this.#waiting]) {
-      for (const id of ids) {
-        if (this.#stopping.has(id) || !this.#waiting.delete(id)) continue; // CLS2
-        const entry = this.#listed.get(id) as ListEntry;
-        this.#started.set(id, entry);
-        yield entry;
-      }
+  /** Yields the entries that can start now, of all or of these ids. Each counts as started once it has been yielded. */
+  *takeStartable(ids: Iterable<string> = this.#waiting): Generator<ListEntry> {
+    for (const id of ids) {
+      if (this.#stopping.has(id) || !this.#waiting.delete(id)) continue; // CLS2
+      const entry = this.#listed.get(id) as ListEntry;
+      this.#started.set(id, entry);
+      yield entry;
     }
   }
 

@@ -197,6 +197,3 @@ export function withoutCertainty(outcome: Outcome): Outcome {
 export function isOfItsSession({ status, code }: Outcome): boolean {
   return status === "notStarted" && code !== "CANCELLED";
 }
-
-/** The `handlerCode` of an `UNKNOWN_CHILD` for a listed child that is gone. The call must not be sent to its successor. */
-export const UNLISTED = "UNLISTED";

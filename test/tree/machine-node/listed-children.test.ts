@@ -12,7 +12,11 @@ const PING = { to: "a", events: [{ type: "ping" }] };
  * `top.hq` lists `context.list`, and `top` and `top.hq.near` can call through it. A listed child answers `name` with its
  * args. It never answers `stall` if it is called `first`, and takes 2 s to start if it is called `slow`.
  */
-async function lister(machineOptions: MachineOptions = {}, machine = puppet({ list: [] })) {
+async function lister(
+  machineOptions: MachineOptions = {},
+  machine = puppet({ list: [] }),
+  strategy: "one_for_one" | "rest_for_one" = "one_for_one",
+) {
   const all = stage();
   const { world, logger } = all;
   const lives: string[] = [];
@@ -37,7 +41,7 @@ async function lister(machineOptions: MachineOptions = {}, machine = puppet({ li
       logger,
       machine,
       machineOptions: { children: ({ context }) => context.list, ...machineOptions },
-      supervision: { template: { restart: "transient", start: start as never } },
+      supervision: { strategy, template: { restart: "transient", start: start as never } },
     });
   });
   const near = all.add("top.hq.near");
@@ -58,7 +62,14 @@ async function lister(machineOptions: MachineOptions = {}, machine = puppet({ li
     await world.until(() => results.length > 0, { withinMs: 10_000 });
     return results[0];
   };
-  return { ...all, nodes: { top, hq, near }, hq, lives, send, steps, list, outcome };
+  /** Lists an entry whose predecessor takes another 180 ms to end. */
+  const listBehindBusyChild = async (): Promise<void> => {
+    await list(round("first"));
+    hq.call("top.hq.a", "stall").catch(() => {});
+    await world.run(100);
+    await list(round("next"), 20);
+  };
+  return { ...all, nodes: { top, hq, near }, hq, lives, send, steps, list, listBehindBusyChild, outcome };
 }
 
 describe("an event", () => {
@@ -115,26 +126,42 @@ describe.each(["hq", "top", "near"] as const)("a call from %s", (from) => {
     expect(lives).toEqual(["start slow"]);
   });
 
-  it("is not repeated at a successor although it is idempotent", async () => {
-    const { world, nodes, list, outcome } = await lister();
-    await list(round("slow"), 100);
-    const call = nodes[from].call("top.hq.a", "name", null, { idempotent: true });
-    const ended = call.catch((error: { code: string }) => error.code);
-    await world.run(100);
-    await list(round("2"), 10_000);
-    expect(await outcome(ended)).toBe("UNKNOWN_CHILD");
-  });
+  it.each([
+    { idempotent: false, expected: "UNKNOWN_CHILD" },
+    { idempotent: true, expected: "2" },
+  ])(
+    "gets $expected if its entry is replaced before it starts (idempotent: $idempotent)",
+    async ({ idempotent, expected }) => {
+      const { world, nodes, list, listBehindBusyChild, outcome } = await lister();
+      await listBehindBusyChild();
+      const ended = nodes[from]
+        .call("top.hq.a", "name", null, { idempotent })
+        .catch((error: { code: string }) => error.code);
+      await world.run(20);
+      await list(round("2"), 10_000);
+      expect(await outcome(ended)).toBe(expected);
+    },
+  );
 
-  it("ends with the child that has it in hand, and its key serves again", async () => {
+  it("is repeated at the successor of the child that had it in hand, if it is idempotent", async () => {
     const { world, nodes, list, outcome } = await lister();
-    const call = () => nodes[from].call("top.hq.a", "stall", null, { idempotent: true, commandId: "k" });
     await list(round("first"));
-    const ended = call().catch((error: { code: string }) => error.code);
+    const ended = nodes[from]
+      .call("top.hq.a", "stall", null, { idempotent: true })
+      .catch((error: { code: string }) => error.code);
     await world.run(100);
     await list(round("2"), 10_000);
-    expect(await outcome(ended)).toBe("UNKNOWN_CHILD");
-    expect(await outcome(call())).toBe("2");
+    expect(await outcome(ended)).toBe("2");
   });
+});
+
+it("does not call a child unknown that its stopping parent still lists", async () => {
+  const { world, nodes, hq, listBehindBusyChild, outcome } = await lister();
+  await listBehindBusyChild();
+  const ended = nodes.top.call("top.hq.a", "name").catch((error: { code: string }) => error.code);
+  await world.run(20);
+  void hq.stop();
+  expect(await outcome(ended)).toBe("UNAVAILABLE");
 });
 
 it("lets a caller reach a child as soon as the step that lists it has been answered", async () => {
@@ -198,13 +225,27 @@ describe("a removal that the same iteration undoes", () => {
   });
 });
 
-it("starts a long list in slices, and a called child first", async () => {
+it("declares a short list in its order, whichever child is sent an event", async () => {
+  const { hq, steps } = await lister();
+  await steps([{ context: { list: named("b", "a") }, ...PING }]);
+  expect(hq.children().map(({ id }) => id)).toEqual(["near", "b", "a"]);
+});
+
+it("starts a long list in its order if the strategy depends on that", async () => {
+  const { lives, steps } = await lister({}, puppet({ list: [] }), "rest_for_one");
+  const ids = [...Array.from({ length: 60 }, (_, index) => `c${index}`), "z"];
+  const last = { ...PING, to: "z" };
+  await steps([{ context: { list: named(...ids) }, ...last }]);
+  expect(lives).toEqual([...ids.map((id) => `start ${id}`), "ping z"]);
+});
+
+it("starts a long list in slices, and a called child with the first slice", async () => {
   const { hq, lives, send, outcome, world } = await lister();
   const ids = Array.from({ length: 200 }, (_, index) => `c${index}`);
   const listed = send({ type: "step", context: { list: named(...ids) } });
   expect(await outcome(listed.then(() => hq.call("top.hq.c199", "name")))).toBe("c199");
   await world.run(1_000);
-  expect(lives[0]).toBe("start c199");
+  expect(lives.indexOf("start c199")).toBe(50);
   expect(lives).toHaveLength(200);
 });
 

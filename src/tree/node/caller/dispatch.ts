@@ -3,7 +3,7 @@
  */
 import { nextBackoffMs } from "../../../../machines/supervision/backoff.js";
 import { CANCELLED, CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call-entry.js";
-import { type CallSink, type Outcome, refused, uncompleted, UNLISTED, withoutCertainty } from "../../calls/call.js";
+import { type CallSink, type Outcome, refused, uncompleted, withoutCertainty } from "../../calls/call.js";
 import { crashesIn } from "../../calls/crashes.js";
 import { CommandError, type CommandErrorCode } from "../../../base/errors.js";
 import { callListener } from "../../../base/mishaps.js";
@@ -227,14 +227,13 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     this.#retryLater(refusal);
   }
 
-  #mayRetry({ status, code, handlerCode }: Outcome): boolean {
+  #mayRetry({ status, code }: Outcome): boolean {
     const { idempotent, retry } = this.content;
     const { core } = this.#port;
     if (!idempotent || (status !== "notStarted" && status !== "unknown") || core.isOver) return false;
     if (core.isLeaving && code === "UNAVAILABLE") return false;
     // It found no room in our own queue: what came later would overtake it.
     if (code === "OVERLOADED" && this.attempts === 0) return false;
-    if (handlerCode === UNLISTED) return false;
     // One that joined and left is unknown until it joins again.
     const isRetryable = RETRYABLE.has(code) || (code === "UNKNOWN_CHILD" && this.attempts > 0);
     if (!isRetryable || this.attempts >= retry.attemptsMax) return false;
@@ -318,7 +317,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
       path: this.#address,
       name: this.content.name,
       commandId: this.content.key ?? this.id,
-      handlerCode: code === "EXECUTOR_LOST" || code === "UNKNOWN_CHILD" ? "" : handlerCode,
+      handlerCode: code === "EXECUTOR_LOST" ? "" : handlerCode,
       retryable,
       // The id of a missing child is for routing; `details` is what a handler tells.
       details: code === "UNKNOWN_CHILD" ? undefined : this.#decodeDetails(details),

@@ -1,6 +1,6 @@
 /** What the other parts of a node tell and ask the list of its machine's children. Only a node with such a list has one. */
 import type { OutgoingCall } from "../../calls/call-entry.js";
-import type { CallSink, Outcome } from "../../calls/call.js";
+import type { CallSink } from "../../calls/call.js";
 
 export interface ChildListing {
   readonly calls: ListedCallGate;
@@ -16,6 +16,4 @@ export interface ListedCallGate {
   reserve(call: OutgoingCall, target: string): void;
   /** Returns whether the call was waiting for its child. */
   cancel(id: string, sink: CallSink): boolean;
-  /** Takes the outcome of a call that the node has passed on. */
-  answered(id: string, outcome: Outcome): void;
 }

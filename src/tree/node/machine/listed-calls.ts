@@ -1,15 +1,15 @@
 /**
  * Keeps each call for a listed child, or for a node below one, with its `Addressee`. By its path alone, a call would miss
- * a child that the machine has just listed, and a repeated call would reach a successor.
+ * a child that the machine has just listed, and a call that waits would reach a successor.
  *
  * LCA1. A call is for the entry that the list has when the call first comes to this node.
  * LCA2. It waits for that child's first start, within its deadline. At most `linkQueueMax` calls wait for one child.
- * LCA3. Once that child is gone, the call is rejected, and its caller does not send it again. Calls in the child's link
- *       end with that link, because a successor gets a new one.
+ * LCA3. Once that child is gone, the call is rejected. Calls in the child's link end with that link, because a successor
+ *       gets a new one.
+ * LCA4. An idempotent call may run in any process of its path, so each of its attempts counts as a new call.
  */
-import { rememberLatest } from "../../../base/remember-latest.js";
 import { CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call-entry.js";
-import { type CallSink, noChild, type Outcome, refused, UNLISTED } from "../../calls/call.js";
+import { type CallSink, noChild, type Outcome, refused } from "../../calls/call.js";
 import { ONE_WAY } from "../../protocol/machine-events.js";
 import { splitTarget } from "../../protocol/path.js";
 import type { ListedCallGate } from "../core/child-listing.js";
@@ -22,20 +22,13 @@ interface HeldCall {
   readonly cancelWait: () => void;
 }
 
-interface RelayedCall {
-  readonly addressee: Addressee;
-  readonly deadlineAtMs: number;
-}
-
 export class ListedCalls implements ListedCallGate {
   readonly #core: NodeCore;
   readonly #addresseeOf: (id: string) => Addressee | undefined;
   /** By the call's id, which several callers may share. */
   readonly #held = new Map<string, Set<HeldCall>>();
-  /** The node's own calls that may be submitted again. */
-  readonly #own = new WeakMap<OutgoingCall, Addressee>();
-  /** The idempotent calls of other nodes that may come again, by id. */
-  readonly #relayed = new Map<string, RelayedCall>();
+  /** The node's own calls that are submitted again after `OVERLOADED`. */
+  readonly #waitingForRoom = new WeakMap<OutgoingCall, Addressee>();
 
   constructor(core: NodeCore, addresseeOf: (id: string) => Addressee | undefined) {
     this.#core = core;
@@ -64,28 +57,14 @@ export class ListedCalls implements ListedCallGate {
     return false;
   }
 
-  answered(id: string, { status, handlerCode }: Outcome): void {
-    const mayComeAgain = (status === "notStarted" || status === "unknown") && handlerCode !== UNLISTED;
-    if (!mayComeAgain) this.#relayed.delete(id);
-  }
-
   /** LCA1 */
   #bind(call: OutgoingCall, target: string): Addressee | undefined {
     const { childId } = splitTarget(target);
-    const { idempotent, waitsForRoom, key, deadlineAtMs } = call.content;
-    if (!idempotent && waitsForRoom !== true) return this.#addresseeOf(childId);
-    const isOwn = key !== undefined;
-    const addressee = (isOwn ? this.#own.get(call) : this.#recall(call.id, childId)) ?? this.#addresseeOf(childId);
-    if (addressee === undefined) return undefined;
-    if (isOwn) this.#own.set(call, addressee);
-    else rememberLatest(this.#relayed, call.id, { addressee, deadlineAtMs }, this.#core.options.outcomesMax);
+    const { idempotent, waitsForRoom } = call.content;
+    if (idempotent || waitsForRoom !== true) return this.#addresseeOf(childId); // LCA4
+    const addressee = this.#waitingForRoom.get(call) ?? this.#addresseeOf(childId);
+    if (addressee !== undefined) this.#waitingForRoom.set(call, addressee);
     return addressee;
-  }
-
-  /** A user may give the same key to a call for another child, or to a later call. */
-  #recall(callId: string, childId: string): Addressee | undefined {
-    const known = this.#relayed.get(callId);
-    return known?.addressee.id === childId && this.#core.now() < known.deadlineAtMs ? known.addressee : undefined;
   }
 
   /** LCA2 */
@@ -112,17 +91,20 @@ export class ListedCalls implements ListedCallGate {
     held.addressee.callCount--;
   }
 
-  #release(call: OutgoingCall, { id, state }: Addressee, send: () => void): void {
-    if (state === "present") return send();
-    const code = this.#core.isOver ? "UNAVAILABLE" : "DEADLINE_EXCEEDED";
-    call.sink.settle(state === "gone" ? unlisted(id) : refused(code, `child ${id} has not started`), call.id);
+  #release(call: OutgoingCall, addressee: Addressee, send: () => void): void {
+    if (addressee.state === "present") send();
+    else call.sink.settle(this.#rejectionOf(call, addressee), call.id);
   }
-}
 
-/** LCA3 */
-function unlisted(id: string): Outcome {
-  const message = `the child ${id} that it was sent to is no longer listed`;
-  return { ...noChild(id, ""), message, handlerCode: UNLISTED };
+  /** Callers try again after `UNAVAILABLE`, and may then reach a successor of the child or of this node. */
+  #rejectionOf({ content }: OutgoingCall, { id, state }: Addressee): Outcome {
+    const { isLeaving, isOver } = this.#core;
+    const notStarted = `child ${id} has not started`;
+    if (isLeaving || isOver) return refused("UNAVAILABLE", notStarted);
+    if (state === "coming") return refused("DEADLINE_EXCEEDED", notStarted);
+    const message = `the child ${id} that it was sent to is no longer listed`;
+    return content.idempotent ? refused("UNAVAILABLE", message) : { ...noChild(id), message }; // LCA3, LCA4
+  }
 }
 
 /** The events of the node's own machine have waited for their addressee in its outbox. */

@@ -4,7 +4,8 @@
  * LCH1. A bad entry is a problem of its own, and the other entries are started all the same.
  * LCH2. The same array as before is not read again, so a step costs the same among any number of children.
  * LCH3. A child that leaves the list or is replaced first gets the events that wait for it, for up to a second.
- * LCH4. A long list starts in slices. Children for which calls or events wait come first.
+ * LCH4. A long list starts in slices, in its order, because children restart and stop by that order. Under `one_for_one`,
+ *       each slice is followed by one of the children for which calls or events wait.
  */
 import { ChildList, type ListEntry } from "../../../../machines/supervision/child-list.js";
 import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
@@ -17,7 +18,6 @@ import { areEqual, changedIds, EntryFinder, readEntries } from "./list-entries.j
 import { UnstableArgs } from "./unstable-args.js";
 
 const LAST_EVENTS_MS = 1_000;
-/** The children that one call of `follow` starts. */
 const SLICE_CHILDREN = 50;
 
 export interface ListedChildrenPort {
@@ -123,7 +123,7 @@ export class ListedChildren {
       failures.push(error);
     }
     this.#dismissAwaited((addressee) => !this.#isListed(addressee));
-    this.#startSlice();
+    this.#startNext();
     const errors = [...failures, ...this.#errors, ...this.#rejections.values()];
     if (errors.length === 1) throw errors[0];
     if (errors.length > 1) throw new AggregateError(errors, `${textOf(errors[0])} (and ${errors.length - 1} more)`);
@@ -181,19 +181,31 @@ export class ListedChildren {
     for (const addressee of dismissed) addressee.become("gone");
   }
 
-  /** Rejected entries take no room in a slice, or they could keep the others out for ever (LCH1, LCH4). */
-  #startSlice(): void {
-    const called = [...this.#awaited.values()].filter(({ callCount }) => callCount > 0).map(({ id }) => id);
-    const preferred = [...called, ...this.#awaited.keys()];
+  /** LCH4 */
+  #startNext(): void {
     const rejected: string[] = [];
+    const isFull = this.#startSlice(this.#list.takeStartable(), rejected);
+    const mayReorder = this.#port.runtime.core.options.supervision.strategy === "one_for_one";
+    if (isFull && mayReorder) this.#startSlice(this.#list.takeStartable(this.#awaitedIds()), rejected);
+    for (const id of rejected) this.#list.rejected(id);
+    if (isFull) this.#port.scheduleSlice();
+  }
+
+  /** Those with calls come first. */
+  #awaitedIds(): readonly string[] {
+    const called = [...this.#awaited.values()].filter(({ callCount }) => callCount > 0).map(({ id }) => id);
+    return [...called, ...this.#awaited.keys()];
+  }
+
+  /** Returns whether the slice is full. Rejected entries take no room, or they could keep the others out for ever (LCH1). */
+  #startSlice(entries: Iterable<ListEntry>, rejected: string[]): boolean {
     let room = SLICE_CHILDREN;
-    for (const entry of this.#list.takeStartable(preferred)) {
+    for (const entry of entries) {
       if (this.#start(entry)) room--;
       else rejected.push(entry.id);
-      if (room === 0) break;
+      if (room === 0) return true;
     }
-    for (const id of rejected) this.#list.rejected(id);
-    if (room === 0) this.#port.scheduleSlice();
+    return false;
   }
 
   /** Returns whether the supervisor has accepted the entry. */
