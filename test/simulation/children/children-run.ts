@@ -25,7 +25,7 @@ export async function simulateChildren(seed: number): Promise<ChildrenReport> {
   process.off("warning", uncaught);
   process.off("unhandledRejection", uncaught);
   const { broken, journal, longestWaitMs: recoveryMs } = history;
-  const handovers = runs.all.filter(({ host }) => runs.takenOver.has(host)).length;
+  const handovers = runs.all.filter(({ host }) => runs.claims.takenOver.has(host)).length;
   const calls = family.heardCount;
   return { seed, broken, journal, recoveryMs, steps: clock.steps, nodes: runs.all.length, calls, handovers };
 }

@@ -59,8 +59,6 @@ export class Family {
   readonly #forksListed: boolean;
   /** How long the parent's `events` schema may take for a note. With 0 the parent has no schema. */
   readonly #validationMaxMs: number;
-  /** The processes of the independent children that live, or whose messages may still travel. */
-  readonly #claimants = new Set<SimulatedHost>();
   #parent: Parent | null = null;
   #runIds = 0;
 
@@ -115,23 +113,14 @@ export class Family {
   boot(id: string): void {
     this.history.note(`a process of ${id} boots`);
     const { host } = this.#spawn(id, `${PARENT}.${id}`, UNLISTED);
-    this.#claimants.add(host);
-    this.#noteClaim(host);
+    const { claims } = this.runs;
+    claims.booted(host);
     host.onKilled(() => {
-      this.clock.setTimeout(() => this.#claimants.delete(host), IN_FLIGHT_MS);
+      this.clock.setTimeout(() => claims.vanished(host), IN_FLIGHT_MS);
       this.clock.setTimeout(() => {
-        if (!this.#claimantsOf(id).some(({ isAlive }) => isAlive)) this.boot(id);
+        if (!claims.claimantsOf(id).some(({ isAlive }) => isAlive)) this.boot(id);
       }, this.dice.durationMs(15_000));
     });
-  }
-
-  #claimantsOf(id: string): SimulatedHost[] {
-    return [...this.#claimants].filter(({ name }) => name === id);
-  }
-
-  /** Call it when a process boots and when it is admitted, because the parent may admit two processes in either order. */
-  #noteClaim(host: SimulatedHost): void {
-    for (const other of this.#claimantsOf(host.name)) if (other !== host) this.runs.takenOver.add(other);
   }
 
   #spawn(computer: string, path: string, input: Args): { readonly host: SimulatedHost; readonly node: Node } {
@@ -187,7 +176,6 @@ export class Family {
           hasMetOutage: this.isOutage,
         };
         history.note(`${name} starts`);
-        if (!runs.all.some((earlier) => earlier.host === host)) this.#noteClaim(host);
         runs.add(run);
         this.parent?.list.started(run);
       },

@@ -55,7 +55,7 @@ export class NewsModel {
   #noted(run: Run): Run {
     this.#history.note(`HEARD a note of ${run.name}`);
     const present = this.#present.get(run.id)?.run;
-    if (present !== run && !this.#runs.takenOver.has(run.host))
+    if (present !== run && !this.#runs.claims.takenOver.has(run.host))
       this.#history.breaks("events-within-run", `a note of ${run.name} came while ${present?.name ?? "no run"} was up`);
     return run;
   }
@@ -85,7 +85,7 @@ export class NewsModel {
     // A run can finish before it is announced, or while it counts as dead.
     const isFirstNews =
       status === "done" && present === undefined && (end === undefined || (end === "down" && run.hasMetOutage));
-    const isUndisturbed = !run.hasMetOutage && !this.#runs.takenOver.has(run.host);
+    const isUndisturbed = !run.hasMetOutage && !this.#runs.claims.takenOver.has(run.host);
     if (present !== run && !isFirstNews) history.breaks("one-end", `${run.name} is ${status}, but was not up`);
     if (status === "done" && (run.end !== "finished" || output !== run.runId))
       history.breaks("one-end", `${run.name} is done with ${output}, but has ${run.end ?? "not ended"}`);

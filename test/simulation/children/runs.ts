@@ -1,6 +1,7 @@
 /** What has really happened to the children. A _run_ is one start of a child's machine. */
 import type { Node } from "../../../src/index.js";
 import type { SimulatedHost } from "../../../src/testing/world/simulated-host.js";
+import { Claims } from "./claims.js";
 import type { ChildStimulus, End } from "./machines.js";
 
 export interface Run {
@@ -23,8 +24,7 @@ export function isRunning({ host, end }: Run): boolean {
 }
 
 export class Runs {
-  /** The processes whose path another process has claimed while they lived, or while their last messages travelled. */
-  readonly takenOver = new WeakSet<SimulatedHost>();
+  readonly claims = new Claims();
   readonly #byId = new Map<number, Run>();
 
   get all(): Run[] {
@@ -37,6 +37,7 @@ export class Runs {
 
   add(run: Run): void {
     this.#byId.set(run.runId, run);
+    this.claims.runStarted(run.host);
   }
 
   get(runId: number): Run {
