@@ -54,7 +54,7 @@ async function measure(children: number): Promise<readonly Reading[]> {
     logger: "silent",
     machine: tournament,
     machineOptions: {
-      children: ({ context }) => context.ids.map((id) => ({ id, args: { id } })),
+      children: ({ context }) => context.ids.map((id: string) => ({ id, args: { id } })),
       document: () => (id: string) => ({ seat: id, hand: ["ace", "king"] }),
       reported: (_snapshot, all) => ({ seated: all.filter(({ reported }) => reported !== undefined).length }),
       publicContext: ({ news }) => ({ news }),

@@ -1,6 +1,6 @@
 /** The report of `testNode` has no false entries, and says what it does not know. */
 import { describe, expect, it } from "vitest";
-import { assign, createMachine, fromPromise, raise, setup } from "xstate";
+import { type AnyStateMachine, assign, fromPromise, raise, setup } from "xstate";
 import { createNode, sendToNode } from "../../src/index.js";
 import { testNode } from "../../src/testing/index.js";
 
@@ -11,7 +11,7 @@ const answers = { invocations: { ask: [{ output: undefined }] } };
 const samples = (...types: string[]) => ({ events: types.map((type) => ({ type })) });
 
 function reportOf(config: object, options: object = {}, node: object = {}) {
-  const machine = setup({ actors: { ask } }).createMachine(config as never);
+  const machine = setup({ actors: { ask } }).createMachine(config as never) as unknown as AnyStateMachine;
   return testNode((here) => createNode({ path: "a.b", machine, ...node, ...here }), options);
 }
 

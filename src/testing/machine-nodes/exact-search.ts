@@ -6,7 +6,7 @@
  */
 import { seededRandom } from "../world/prng.js";
 import type { Explorer, Walk } from "./explorer.js";
-import type { Vertex } from "./learned-graph.js";
+import { successorsOf, type Vertex } from "./learned-graph.js";
 import type { MachineRun } from "./machine-run.js";
 import type { RestingState } from "./resting-states.js";
 import { type RunStep, WAIT } from "./run-step.js";
@@ -45,7 +45,8 @@ export class ExactSearch {
     const explorer = this.#explorer;
     const graph = explorer.exact;
     if (graph.size === 0) await explorer.walk({ graph, path: [], costMax, choose: this.#newChooser(costMax, 0) });
-    while (explorer.cost < costMax && isMet?.() !== true) {
+    while (explorer.cost < costMax) {
+      if (isMet?.() === true) return;
       const vertex = (probes && this.#nearestToSuspects(probes)) ?? this.#leastTried();
       if (vertex === undefined) return;
       const untried = graph.untriedOf(vertex);
@@ -59,7 +60,7 @@ export class ExactSearch {
   /** The nearest vertex with an untried step of a machine, among the suspects and what their steps lead to. */
   #nearestToSuspects(probes: (state: RestingState) => boolean): Vertex | undefined {
     const graph = this.#explorer.exact;
-    const stuck = stuckStatesOf(graph.vertices, { nextOf: ({ successors }) => successors, isOpen: () => false });
+    const stuck = stuckStatesOf(graph.vertices, { nextOf: successorsOf, isOpen: () => false });
     const suspects = [...stuck].filter(([, states]) => states.some(probes)).map(([vertex]) => vertex);
     // A vertex at which a run has merely ended is the least suspect.
     const reached = new Set(suspects.toSorted((one, other) => other.targets.size - one.targets.size));

@@ -9,7 +9,7 @@ import type { NodeUnderTest } from "../nodes/options.js";
 import { UserErrors } from "../user-errors.js";
 import { Coverage } from "./coverage.js";
 import { type Failure, shortened, stepOfLine, toTestError } from "./failing-path.js";
-import { LearnedGraph, type Path, type Vertex } from "./learned-graph.js";
+import { hasLostStep, LearnedGraph, type Path, successorsOf, type Vertex } from "./learned-graph.js";
 import { MachineRun } from "./machine-run.js";
 import type { RestingState } from "./resting-states.js";
 import type { MachineTestSettings } from "./options.js";
@@ -67,15 +67,13 @@ export class Explorer {
   /** The states from which all steps have been tried, with one context or with all, and none has led out. */
   deadEnds(): readonly RestingState[] {
     const { situations, exact, coverage } = this;
-    const nextOf = ({ successors }: Vertex): Iterable<Vertex> => successors;
     const awaitsTimer = ({ ageing }: Vertex): boolean => [...ageing].some((name) => !coverage.firedTimers.has(name));
-    const hasLostStep = ({ targets }: Vertex): boolean => [...targets.values()].includes(null);
     const ofSituations = stuckStatesOf(situations.vertices, {
-      nextOf,
+      nextOf: successorsOf,
       isOpen: (vertex) => situations.hasUntriedMachineStep(vertex) || awaitsTimer(vertex),
     });
     const ofExactStates = stuckStatesOf(exact.vertices, {
-      nextOf,
+      nextOf: successorsOf,
       isOpen: (vertex) => exact.hasUntriedMachineStep(vertex) || hasLostStep(vertex),
     });
     return [...ofSituations.values(), ...ofExactStates.values()].flat();

@@ -18,8 +18,7 @@ export class SituationSearch {
 
   /** The states other than final ones that seem stuck, by where each step has first led. */
   get suspects(): readonly RestingState[] {
-    const nextOf = (vertex: Vertex): readonly Vertex[] => machineExitsOf(vertex).map(({ target }) => target);
-    const stuck = stuckStatesOf(this.#explorer.situations.vertices, { nextOf, isOpen: () => false });
+    const stuck = stuckStatesOf(this.#explorer.situations.vertices, { nextOf: firstTargetsOf, isOpen: () => false });
     return [...stuck.values()].flat().filter(({ isFinal }) => !isFinal);
   }
 
@@ -71,4 +70,8 @@ export class SituationSearch {
     if (!isOver) this.#variety.add(machines.own.machine);
     if (this.#explorer.situations.size > this.#maxStates) throw this.#variety.tooMany(this.#maxStates);
   }
+}
+
+function firstTargetsOf(vertex: Vertex): readonly Vertex[] {
+  return machineExitsOf(vertex).map(({ target }) => target);
 }

@@ -203,13 +203,20 @@ describe("restart", () => {
     const start = ({ path }: { readonly path: string }) => {
       const host = world.network.host(`x${hosts.length}`);
       hosts.push(host);
-      return createNode({ path, transport: host.transport, clock: host.clock, logger: "silent", authorize: () => false });
+      return createNode({
+        path,
+        transport: host.transport,
+        clock: host.clock,
+        logger: "silent",
+        authorize: () => false,
+      });
     };
     const common = { logger: "silent", authorize: () => true } as const;
     world.process("shop", (here) => createNode({ path: "shop", ...here, ...common, children: [{ id: "x", start }] }));
     const b = world.process("b", (here) => createNode({ path: "shop.b", ...here, ...common }));
     await world.run(3_000);
-    const restart = () => b.call("shop.x", nodeOperations.restart, { by: "ada" }, { timeoutMs: 100_000 }).catch((error: unknown) => error);
+    const restart = () =>
+      b.call("shop.x", nodeOperations.restart, { by: "ada" }, { timeoutMs: 100_000 }).catch((error: unknown) => error);
     return { world, hosts, restart };
   }
 

@@ -47,7 +47,11 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
 }
 
 /** Resolves with null for a child that has fallen silent: one that hangs must be restarted without its consent. */
-function askUnlessSilent(node: OperatedNode, child: ChildLink, question: Omit<Question, "timeoutMs">): Promise<Outcome | null> {
+function askUnlessSilent(
+  node: OperatedNode,
+  child: ChildLink,
+  question: Omit<Question, "timeoutMs">,
+): Promise<Outcome | null> {
   const { core } = node;
   return new Promise((resolve) => {
     const look = (): void => {
