@@ -164,6 +164,18 @@ it("does not call a child unknown that its stopping parent still lists", async (
   expect(await outcome(ended)).toBe("UNAVAILABLE");
 });
 
+it("rejects the calls to a child that is starting when its parent stops, also later ones", async () => {
+  const { world, hq, list } = await lister();
+  const codes: string[] = [];
+  const call = (): void => void hq.call("top.hq.a", "name").catch(({ code }: { code: string }) => codes.push(code));
+  await list(round("slow"), 100);
+  call();
+  void hq.stop();
+  call();
+  await world.run(500);
+  expect(codes).toEqual(["UNAVAILABLE", "UNAVAILABLE"]);
+});
+
 it("lets a caller reach a child as soon as the step that lists it has been answered", async () => {
   const { hq, send, outcome } = await lister();
   const listed = send({ type: "step", context: { list: round("1") } });

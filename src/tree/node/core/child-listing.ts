@@ -16,4 +16,6 @@ export interface ListedCallGate {
   reserve(call: OutgoingCall, target: string): void;
   /** Returns whether the call was waiting for its child. */
   cancel(id: string, sink: CallSink): boolean;
+  /** Rejects the calls that wait for a child's first start. Call it once the node is stopping. */
+  rejectWaiting(): void;
 }

@@ -4,6 +4,7 @@
  *
  * LCA1. A call is for the entry that the list has when the call first comes to this node.
  * LCA2. It waits for that child's first start, within its deadline. At most `linkQueueMax` calls wait for one child.
+ *       None waits in a stopping node, because the stop waits for the calls.
  * LCA3. Once that child is gone, the call is rejected. Calls in the child's link end with that link, because a successor
  *       gets a new one.
  * LCA4. An idempotent call may run in any process of its path, so each of its attempts counts as a new call.
@@ -38,7 +39,7 @@ export class ListedCalls implements ListedCallGate {
   submit(call: OutgoingCall, target: string, send: () => void): void {
     const addressee = isOwnEvent(call) ? undefined : this.#bind(call, target);
     if (addressee === undefined) send();
-    else if (addressee.state === "coming") this.#hold(call, addressee, send);
+    else if (addressee.state === "coming" && !this.#core.isLeaving) this.#hold(call, addressee, send);
     else this.#release(call, addressee, send);
   }
 
@@ -55,6 +56,16 @@ export class ListedCalls implements ListedCallGate {
       return true;
     }
     return false;
+  }
+
+  rejectWaiting(): void {
+    for (const sharing of this.#held.values()) {
+      for (const held of sharing) {
+        held.cancelWait();
+        this.#forget(held);
+        held.call.sink.settle(this.#rejectionOf(held.call, held.addressee), held.call.id);
+      }
+    }
   }
 
   /** LCA1 */
