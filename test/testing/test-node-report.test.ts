@@ -1,6 +1,6 @@
 /** The report of `testNode` has no false entries, and says what it does not know. */
 import { describe, expect, it } from "vitest";
-import { type AnyStateMachine, assign, fromPromise, raise, setup } from "xstate";
+import { type AnyStateMachine, assign, createMachine, fromCallback, fromPromise, raise, setup } from "xstate";
 import { createNode, sendToNode } from "../../src/index.js";
 import { testNode } from "../../src/testing/index.js";
 
@@ -196,4 +196,39 @@ it("names the parallel regions that exceed maxStates", async () => {
   const config = { type: "parallel", states: { fan: toggle("f"), lamp: toggle("l"), pump: toggle("p") } };
   const testing = reportOf(config, { ...samples("f", "l", "p"), maxStates: 8 });
   await expect(testing).rejects.toThrow(/the parallel regions fan \(2 states\), lamp \(2 states\).* multiply them/);
+});
+
+it.for<[string, object]>([
+  ["a missing sample", { a: { on: { go: "b", rare: "b" } }, b: { on: { go: "a" } } }],
+  ["a last state", { a: { on: { go: "b" } }, b: {} }],
+])("shows only the fields of 0.9.0 for %s beside a real callback", async ([, states]) => {
+  const invoke = { id: "socket", src: fromCallback(() => {}) };
+  const report = await reportOf({ invoke, initial: "a", states }, samples("go"));
+  expect(Object.keys(report)).toEqual(FIELDS_OF_0_9_0);
+  expect(report.withoutStandIn).toEqual(["socket"]);
+});
+
+it.for<[string, object, object]>([
+  ["a callback whose event a dead end awaits", fromCallback(() => {}), { on: { opened: "b" } }],
+  ["a promise that always times out", fromPromise(() => new Promise(() => {})), { after: { 900: "b" } }],
+])("shows %s", async ([, src, exits]) => {
+  const states = { a: { invoke: { id: "open", src, onDone: "b" }, ...exits }, b: { type: "final" } };
+  expect({ ...(await reportOf({ initial: "a", states })) }.withoutStandIn).toEqual(["open"]);
+});
+
+it("shows only the fields of 0.9.0 if the children of a template are started from outside", async () => {
+  const config = { on: { go: { actions: sendToNode("guest", { type: "greet" }) } } };
+  const report = await reportOf(config, samples("go"), { supervision: { template: { machine: createMachine({}) } } });
+  expect(Object.keys(report)).toEqual(FIELDS_OF_0_9_0);
+});
+
+it("takes no further steps for a guard whose event has no sample", async () => {
+  const count = assign({ count: ({ context }) => context.count + 1 });
+  const stepsWith = async (rare: object): Promise<number> => {
+    let steps = 0;
+    const config = { context: { count: 0 }, on: { go: { actions: count }, rare: { ...rare, actions: count } } };
+    await reportOf(config, { ...samples("go"), check: () => void steps++ });
+    return steps;
+  };
+  expect(await stepsWith({ guard: () => true })).toBe(await stepsWith({}));
 });

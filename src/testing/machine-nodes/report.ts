@@ -41,13 +41,21 @@ export function reportOf(
 }
 
 /**
- * Tests that were written for 0.9.0 compare whole reports. So the later fields are enumerable only if they show a mistake.
- * A node that starts no children has only joined ones, which never exist in a test.
+ * Tests that were written for 0.9.0 compare whole reports. So the later fields are enumerable only if they suggest a mistake:
+ *
+ * - A node that has had no child gets its children from outside, so they never exist in a test.
+ * - A real actor may just run beside the machine. It is suspect if the machine waits in vain, for an event or a promise.
  */
-export function withQuietFields(report: Required<NodeTestReport>, { coverage }: Explorer): Required<NodeTestReport> {
+export function withQuietFields(
+  report: Required<NodeTestReport>,
+  { coverage }: Explorer,
+  deadEnds: readonly RestingState[],
+): Required<NodeTestReport> {
+  const waitsInVain =
+    deadEnds.some(({ hasExit }) => hasExit) || (coverage.hasRealPromise && coverage.hasUnfinishedActor);
   return Object.defineProperties(report, {
-    unknownTargets: { enumerable: report.unknownTargets.length > 0 && coverage.startsChildren },
-    withoutStandIn: { enumerable: report.withoutStandIn.length > 0 },
+    unknownTargets: { enumerable: report.unknownTargets.length > 0 && coverage.hasChildren },
+    withoutStandIn: { enumerable: report.withoutStandIn.length > 0 && waitsInVain },
     isComplete: { enumerable: false },
   });
 }
