@@ -19,17 +19,19 @@ const NO_DETAILS = [false, new Uint8Array(), false];
 const NO_ORIGIN = [null, false];
 const OPTIONAL: Readonly<Record<string, readonly unknown[]>> = {
   "1.0": [false, []],
-  "1.1": [new Uint8Array(), 0, false, false],
+  "1.1": [new Uint8Array(), 0, false, false, false],
   "2.0": NO_ORIGIN,
   "2.2": NO_DETAILS,
   "3.0": [0],
   "5.0": [0],
-  "7.0": [0, 0, "", "", 0, ""],
+  "7.0": [0, 0, "", "", 0, "", 0],
+  "7.2": [new Uint8Array()],
   "7.4": NO_ORIGIN,
-  "7.6": [false],
+  "7.6": [false, 0],
   "8.0": [...NO_DETAILS, false],
   "9.0": [false, false, false],
   "10.0": [false, false],
+  "10.1": [new Uint8Array()],
 };
 
 export interface RawFrame {

@@ -11,7 +11,7 @@ import { areEqual, isPlain } from "./list-entries.js";
 
 const REPLACEMENTS_MAX = 10;
 const PERIOD_MS = 60_000;
-const DEPTH_MAX = 8;
+const COMPARED_DEPTH_MAX = 8;
 
 interface Difference {
   /** For example `args.onWeight`. */
@@ -74,7 +74,7 @@ function unstableCause(args: unknown, repeated: ListEntry | undefined): string |
 
 function differences(one: unknown, other: unknown, field = "args", depth = 0): readonly Difference[] {
   if (areEqual(one, other)) return [];
-  if (!isPlain(one) || !isPlain(other) || depth === DEPTH_MAX) return [{ field, values: [one, other] }];
+  if (!isPlain(one) || !isPlain(other) || depth === COMPARED_DEPTH_MAX) return [{ field, values: [one, other] }];
   const keys = Object.keys({ ...one, ...other });
   return keys.flatMap((key) => differences(one[key], other[key], `${field}.${key}`, depth + 1));
 }
