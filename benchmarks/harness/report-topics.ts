@@ -538,6 +538,15 @@ export const TOPICS: readonly Topic[] = [
           ...ofSupervision("CPU to add and remove a child", "add and remove"),
           ...ofSupervision("CPU to stop a child with its supervisor", "stop"),
           ...ofSupervision("CPU to call a child", "call"),
+          [
+            "Longest block of the event loop while 10,000 listed children start",
+            "one list, 10,000 children, longest block",
+          ],
+          [
+            "CPU for a `sendParent` into a context of 600 kB",
+            "parent with a context of 600 kB, sendParent",
+            { "600 B": "parent with a context of 600 B, sendParent" },
+          ],
         ],
       },
     ],
