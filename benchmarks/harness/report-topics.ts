@@ -530,7 +530,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "supervision",
         method:
-          "One `one_for_one` supervisor has dynamic children in its own process. Erlang/OTP runs `gen_server`s under `simple_one_for_one`, on one scheduler that does not spin. XState's `spawn` supervises nothing, and its parents have 100 children each. Times are the CPU time of the whole process. Restarts, additions and calls run one at a time, and their figure is the median of five batches. The benchmark also measures restarts in bursts of 50, and 500 machine nodes with their events.",
+          "One `one_for_one` supervisor has dynamic children in its own process. Erlang/OTP runs `gen_server`s under `simple_one_for_one`, on one scheduler that does not spin. XState's `spawn` supervises nothing, and its parents have 100 children each. Times are the CPU time of the whole process. Restarts, additions and calls run one at a time, and their figure is the median of five batches. A block is the CPU time of one event-loop iteration, with the garbage collector's threads. Its goal is at most 5 % of the start. The benchmark also measures restarts in bursts of 50, and 500 machine nodes with their events.",
         figures: [
           ...ofSupervision("CPU to start a child", "start"),
           ...ofSupervision("Heap per supervised child", "heap"),
