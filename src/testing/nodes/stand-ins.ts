@@ -9,19 +9,27 @@ import type { NodeTestOptions } from "./options.js";
 
 type Served = NonNullable<NodeTestOptions["standIns"]>[string];
 
+interface StandInSettings {
+  /** Runs for each stand-in. */
+  readonly extend?: ((standIn: Node) => void) | undefined;
+  /** Whether descendants with machines really run, so that a listed child can have stand-ins below it. */
+  readonly runsMachines?: boolean | undefined;
+}
+
 export class NodeStandIns {
   readonly #tested: NodeCore;
   readonly #extendEach: ((standIn: Node) => void) | undefined;
   readonly #byPath = new Map<string, Served>();
 
   /** @throws InvalidOptionError */
-  constructor(tested: NodeCore, { standIns = {} }: NodeTestOptions, extendEach?: (standIn: Node) => void) {
+  constructor(tested: NodeCore, { standIns = {} }: NodeTestOptions, settings: StandInSettings = {}) {
     this.#tested = tested;
-    this.#extendEach = extendEach;
+    this.#extendEach = settings.extend;
     const ids = tested.options.children.map(({ id }) => id);
+    const runsListed = settings.runsMachines === true && Boolean(tested.options.supervision.template);
     for (const [key, served] of Object.entries(standIns)) {
       if (ids.includes(key)) this.#byPath.set(`${tested.path}.${key}`, served);
-      else if (!this.#byPath.has(key)) this.#byPath.set(checkPath(key, tested.path, ids), served);
+      else if (!this.#byPath.has(key)) this.#byPath.set(checkPath(key, tested.path, ids, runsListed), served);
     }
   }
 
@@ -50,11 +58,12 @@ function idTowards(from: string, to: string): string | null {
   return to.startsWith(`${from}.`) ? splitTarget(to.slice(from.length + 1)).childId : null;
 }
 
-function checkPath(key: string, testedPath: string, ids: readonly string[]): string {
+function checkPath(key: string, testedPath: string, ids: readonly string[], runsListed: boolean): string {
   const root = rootOf(testedPath);
   const childId = idTowards(testedPath, key);
   const isOtherNode = isPath(key) && rootOf(key) === root && key !== testedPath;
-  if (isOtherNode && (childId === null || ids.includes(childId))) return key;
+  const isBelowListed = runsListed && key !== `${testedPath}.${childId}`;
+  if (isOtherNode && (childId === null || ids.includes(childId) || isBelowListed)) return key;
   const rule = `the id of a declared child (${ids.join(", ") || "none"}), or the full path of another node in ${root}`;
   throw new InvalidOptionError(`standIns.${key}`, key, rule);
 }
