@@ -46,7 +46,7 @@ export interface ChildRunsPort {
   /** The run's status or state has changed. */
   changed(run: ChildRun): void;
   /** The last open call of a run that has ended was answered. */
-  released(run: ChildRun): void;
+  released(): void;
   /** The child is no longer among the children. */
   removed(id: string): void;
 }
@@ -75,14 +75,14 @@ export class ChildRuns {
   review(link: ChildLink): void {
     if (!isChild(link)) return;
     if (!link.isOpen) return this.ended(link);
-    const run = this.#runOf(link, link.machineRestarts);
+    const run = this.#runOf(link);
     if (run.status !== null || isReady(run)) this.#update(run);
   }
 
   /** Call it before the link closes, if the child's farewell says that its machine has finished. */
   finished(link: ChildLink, { output }: MachineResult): void {
     if (!isChild(link) || !link.isOpen) return;
-    const run = this.#runOf(link, link.machineRestarts);
+    const run = this.#runOf(link);
     run.output = output;
     this.#end(run, "done");
   }
@@ -107,7 +107,7 @@ export class ChildRuns {
     const restarts = restartsIn(meta);
     if (!link.isOpen || restarts < link.machineRestarts) return FROM_ENDED_RUN;
     link.noteMachineRestarts(restarts);
-    const run = this.#runOf(link, restarts);
+    const run = this.#runOf(link);
     if (this.#unanswered.has(run.id)) return BEHIND_PREDECESSOR;
     if (run.status === null) this.#update(run); // CRU2
     run.openCalls++;
@@ -118,15 +118,15 @@ export class ChildRuns {
     run.openCalls--;
     if (run.openCalls > 0 || this.#unanswered.get(run.id) !== run) return;
     this.#unanswered.delete(run.id);
-    this.#port.released(run);
+    this.#port.released();
   }
 
   #idOf(link: ChildLink): string {
     return link.path.slice(this.#port.path.length + 1);
   }
 
-  #runOf(link: ChildLink, restarts: number): ChildRun {
-    const { boot } = link;
+  #runOf(link: ChildLink): ChildRun {
+    const { boot, machineRestarts: restarts } = link;
     const id = this.#idOf(link);
     const known = this.#present.get(id);
     if (known?.boot === boot && known.restarts === restarts && known.link === link) return known;
