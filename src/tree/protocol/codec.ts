@@ -6,7 +6,7 @@
  *
  * Elements after the known ones are ignored, so that later versions can add some; optional fields may be missing.
  *
- * The general path handles every frame, with msgpackr. A frame of only calls and answers takes the fast path instead.
+ * The general path handles every frame, with msgpackr. A frame of only calls, answers and reports takes the fast path.
  */
 import { estimateCommand, estimateCompletion } from "./call-formats.js";
 import { readCallFrame, writeCallFrame } from "./fast-path.js";

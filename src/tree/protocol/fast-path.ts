@@ -1,6 +1,6 @@
 /**
- * The codec's fast path: writes and reads a frame of only calls and answers in one pass, without lists in between
- * (decision 28). Acknowledgements and credit are in every frame's header, so they take no frame off this path.
+ * The codec's fast path: writes and reads a frame of only calls, answers and reports in one pass, without lists in
+ * between (decision 28). Acknowledgements and credit are in every frame's header, so they take no frame off this path.
  *
  * Both functions return null for any other frame, and otherwise exactly what the general path would return.
  */
@@ -11,6 +11,7 @@ import type { Outgoing } from "./general-path.js";
 import { type Direction, ENVELOPE_LENGTH, LAYOUTS, layoutKey, NUMBER_MAX } from "./layouts.js";
 import type { Frame, Message } from "./messages.js";
 import { Reader, UNREADABLE } from "./reader.js";
+import { REPORT_FORMATS } from "./report-formats.js";
 import { Writer } from "./writer.js";
 
 interface CallLayout {
@@ -26,7 +27,7 @@ interface CallLayout {
 
 const BY_KIND = new Map<string, CallLayout>();
 const BY_NUMBERS = new Map<number, CallLayout>();
-for (const [kind, format] of Object.entries<MessageFormat<Message>>(CALL_FORMATS)) {
+for (const [kind, format] of Object.entries<MessageFormat<Message>>({ ...CALL_FORMATS, ...REPORT_FORMATS })) {
   const { type, number, direction, fields } = LAYOUTS[kind as Message["kind"]];
   const lengthMin = ENVELOPE_LENGTH + fields.filter(([, , optional]) => !optional).length;
   const layout = { type, number, direction, lengthMin, lengthMax: ENVELOPE_LENGTH + fields.length, format };
@@ -38,7 +39,7 @@ for (const [kind, format] of Object.entries<MessageFormat<Message>>(CALL_FORMATS
 const writer = new Writer(262_144);
 const reader = new Reader();
 
-/** Returns null if the frame has a message that is neither a call nor an answer. */
+/** Returns null if the frame has a message of a kind that has no format. */
 export function writeCallFrame(frame: Outgoing): Uint8Array | null {
   const { messages, writtenAtMs } = frame;
   if (!messages.every(({ kind }) => BY_KIND.has(kind))) return null;

@@ -27,6 +27,12 @@ export const FIELD_FORMATS: Readonly<Record<FieldType, FieldFormat>> = {
   origin: { toWire: originToWire, fromWire: originFromWire, empty: null },
 };
 
+/** Whether an optional field with this result of `toWire` is left out at the end of a message. */
+export function isEmpty(value: unknown): boolean {
+  if (typeof value === "number") return !(value > 0);
+  return value instanceof Uint8Array || Array.isArray(value) ? value.length === 0 : !value;
+}
+
 function unchanged(value: unknown): unknown {
   return value;
 }

@@ -3,7 +3,7 @@
  * This path alone decides whether a frame is malformed, and why.
  */
 import { FRAME_MESSAGES_MAX, isId, isUint } from "./fields.js";
-import { FIELD_FORMATS } from "./formats.js";
+import { FIELD_FORMATS, isEmpty } from "./formats.js";
 import { type Direction, ENVELOPE_LENGTH, KIND_BY_NUMBERS, LAYOUTS, layoutKey, NUMBER_MAX } from "./layouts.js";
 import type { Frame, Message, UnknownMessage } from "./messages.js";
 import { packr, plainView, unpackChecked } from "./msgpack.js";
@@ -47,11 +47,6 @@ function messageToList(message: Message): unknown[] {
   // Empty optional fields at the end are left out.
   while (list.length > neededLength) list.pop();
   return list;
-}
-
-function isEmpty(value: unknown): boolean {
-  if (typeof value === "number") return !(value > 0);
-  return value instanceof Uint8Array || Array.isArray(value) ? value.length === 0 : !value;
 }
 
 export function unpackFrame(bytes: Uint8Array, direction: Direction): Decoded {

@@ -4,6 +4,7 @@ import { CALL_FORMATS } from "../../../src/tree/protocol/call-formats.js";
 import { FRAME_MESSAGES_MAX } from "../../../src/tree/protocol/codec.js";
 import { type FieldType, LAYOUTS, type Layout } from "../../../src/tree/protocol/layouts.js";
 import type { Frame, Message } from "../../../src/tree/protocol/messages.js";
+import { REPORT_FORMATS } from "../../../src/tree/protocol/report-formats.js";
 
 export type Direction = Layout["direction"];
 
@@ -38,7 +39,7 @@ const anyMeta = fc.option(
   ),
 );
 
-const FIELDS: Readonly<Record<FieldType, fc.Arbitrary<unknown>>> = {
+export const FIELDS: Readonly<Record<FieldType, fc.Arbitrary<unknown>>> = {
   uint: anyUint,
   bool: fc.boolean(),
   id: anyText(64),
@@ -83,7 +84,7 @@ export function anyMessage(direction: Direction): fc.Arbitrary<Message> {
 
 export type KnownFrame = Omit<Frame, "messages"> & { readonly messages: readonly Message[] };
 
-/** Frames for both paths of the codec: at least a third have only calls and answers. */
+/** Frames for both paths of the codec: at least a third have only calls, answers and reports. */
 export function anyFrame(direction: Direction, messagesMax = 6): fc.Arbitrary<KnownFrame> {
   const mixed = framesOf(anyMessage(direction), messagesMax);
   return fc.oneof(mixed, mixed, anyCallFrame(direction, messagesMax));
@@ -91,7 +92,7 @@ export function anyFrame(direction: Direction, messagesMax = 6): fc.Arbitrary<Kn
 
 /** Frames that take the fast path. */
 export function anyCallFrame(direction: Direction, messagesMax = 6): fc.Arbitrary<KnownFrame> {
-  const kinds = kindsOf(direction).filter((kind) => kind in CALL_FORMATS);
+  const kinds = kindsOf(direction).filter((kind) => kind in CALL_FORMATS || kind in REPORT_FORMATS);
   return framesOf(fc.oneof(...kinds.map(messageOf)), messagesMax);
 }
 

@@ -2,16 +2,20 @@
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { Decoded } from "../../../src/tree/protocol/codec.js";
 import { readCallFrame, writeCallFrame } from "../../../src/tree/protocol/fast-path.js";
+import { TEXT_LENGTH_MAX } from "../../../src/tree/protocol/fields.js";
 import { packFrame, unpackFrame } from "../../../src/tree/protocol/general-path.js";
 import { LAYOUTS } from "../../../src/tree/protocol/layouts.js";
-import type { StatusRequest } from "../../../src/tree/protocol/messages.js";
+import type { Message, StatusReport, StatusRequest } from "../../../src/tree/protocol/messages.js";
+import { packr } from "../../../src/tree/protocol/msgpack.js";
 import { toPayload } from "../../../src/tree/protocol/payload.js";
-import { anyCallFrame, DIRECTIONS, frameOf, KINDS, messageOf } from "./arbitraries.js";
+import { anyCallFrame, DIRECTIONS, FIELDS, frameOf, KINDS, messageOf, MISSING } from "./arbitraries.js";
+import { decodeByBothPaths } from "./bytes.js";
 
 const hex = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString("hex");
 
-describe.each(DIRECTIONS)("a frame of calls and answers going %s", (direction) => {
+describe.each(DIRECTIONS)("a frame of calls, answers and reports going %s", (direction) => {
   const frames = fc
     .tuple(anyCallFrame(direction, 3), fc.option(fc.maxSafeNat(), { nil: undefined }))
     .map(([frame, writtenAtMs]) => ({ ...frame, writtenAtMs }));
@@ -41,15 +45,97 @@ describe.each(DIRECTIONS)("a frame of calls and answers going %s", (direction) =
   });
 });
 
-it("the fast path takes calls and their answers, and no other kind", () => {
-  const calls = ["command.run", "command.reply", "status.request", "status.call", "error.command", "complete.command"];
+const CALLS = ["command.run", "command.reply", "status.request", "status.call", "error.command", "complete.command"];
+const REPORTS = ["ack.frame", "status.report", "status.data"];
+const FAST_KINDS = KINDS.filter((kind) => [...CALLS, ...REPORTS].includes(kind));
+
+it("the fast path takes calls, their answers and reports, and no other kind", () => {
   const messages = KINDS.flatMap((kind) => fc.sample(messageOf(kind), 1));
   const written = messages.filter((message) => writeCallFrame(frameOf(message)));
   const read = messages.filter((message) =>
     readCallFrame(packFrame(frameOf(message)), LAYOUTS[message.kind].direction),
   );
-  expect(written.map(({ kind }) => kind)).toEqual(calls);
+  expect(written.map(({ kind }) => kind)).toEqual(FAST_KINDS);
   expect(read).toEqual(written);
+});
+
+function throughFastPath(message: Message): object {
+  const bytes = writeCallFrame(frameOf(message));
+  const frame = bytes && readCallFrame(bytes, LAYOUTS[message.kind].direction);
+  return { bytes: hex(bytes), decoded: { kind: "frame", frame } };
+}
+
+function throughGeneralPath(message: Message): object {
+  const bytes = packFrame(frameOf(message));
+  return { bytes: hex(bytes), decoded: unpackFrame(bytes, LAYOUTS[message.kind].direction) };
+}
+
+// Random messages seldom end at an early optional field.
+describe.each(FAST_KINDS)("both paths write and read %s alike", (kind) => {
+  const optionals = LAYOUTS[kind].fields.filter(([, , optional]) => optional);
+  const empty = Object.fromEntries(optionals.map(([name, type]) => [name, MISSING[type]]));
+  const alone = optionals.map(([name, type]) => [`only ${name}`, fc.record({ [name]: FIELDS[type] })] as const);
+
+  it.each<readonly [string, fc.Arbitrary<object>]>([["none", fc.constant({})], ...alone])(
+    "with %s of its optional fields",
+    (_, anyFields) => {
+      fc.assert(
+        fc.property(messageOf(kind), anyFields, (original, fields) => {
+          const message = { ...original, ...empty, ...fields };
+          expect(throughFastPath(message)).toStrictEqual(throughGeneralPath(message));
+        }),
+        { numRuns: 20 },
+      );
+    },
+  );
+});
+
+const REPORT: StatusReport = {
+  kind: "status.report",
+  seq: 0,
+  nextInMs: 2_000,
+  localHealth: 0,
+  state: 2,
+  reasons: 0,
+  running: 0,
+  queued: 0,
+  nodes: 1,
+  available: 1,
+  syncVersion: 0,
+  progress: 0,
+  children: 0,
+  profile: 0,
+};
+
+it.each<[string, Partial<StatusReport>]>([
+  ["omitted fields", {}],
+  ["omitted fields before its last one", { machineRestarts: 1 }],
+  ["a duration with a fraction", { stalledMs: 127.5 }],
+  ["a duration below 1", { stalledMs: 0.5 }],
+  ["a text that is too long, and is cut within a character", { trouble: `a${"😀".repeat(3_000)}` }],
+])("both paths write and read a report with %s alike", (_, fields) => {
+  const report = { ...REPORT, ...fields };
+  expect(throughFastPath(report)).toStrictEqual(throughGeneralPath(report));
+});
+
+describe("a report from another program", () => {
+  const { type, number, fields } = LAYOUTS["status.report"];
+  const emptyValues = fields.map(([, fieldType]) => MISSING[fieldType]);
+  const placeOf = (wanted: string): number => fields.findIndex(([name]) => name === wanted);
+  const withField = (name: string, value: unknown): unknown[] => emptyValues.with(placeOf(name), value);
+
+  it.each<[string, Decoded["kind"], readonly unknown[]]>([
+    ["a further field", "frame", [...emptyValues, "later"]],
+    ["the longest text", "frame", withField("trouble", "漢".repeat(TEXT_LENGTH_MAX))],
+    ["a longer text", "malformed", withField("trouble", "x".repeat(TEXT_LENGTH_MAX + 1))],
+    ["a negative number", "malformed", withField("running", -1)],
+    ["a fraction", "malformed", withField("nextInMs", 1.5)],
+    ["nil for an optional field", "malformed", withField("stalledMs", null)],
+    ["a required field missing", "malformed", emptyValues.slice(0, placeOf("progress"))],
+  ])("with %s is decoded as: %s", (_, expected, values) => {
+    const bytes = new Uint8Array(packr.pack([1, "s", 0, 0, 0, [[type, number, 0, ...values]]]));
+    expect(decodeByBothPaths(bytes, "up").kind).toBe(expected);
+  });
 });
 
 const REQUEST: StatusRequest = {
