@@ -3,6 +3,7 @@ import type { Shutdown } from "../../../machines/supervision/child-spec.js";
 import type { Random } from "../../base/time/clock.js";
 import type { SupervisionOptions } from "../../tree/node/options/child-options.js";
 import type { NodeOptions, OrphanPolicy } from "../../tree/node/options/options.js";
+import { UNACKED_MAX } from "../../tree/session/unacked-max.js";
 import { seededRandom } from "../world/prng.js";
 
 /**
@@ -38,6 +39,8 @@ export interface TreePlan {
   readonly drift: number;
   /** Probability that a start fails while faults last. */
   readonly startFailure: number;
+  /** The unacknowledged messages that a session may have on its link. */
+  readonly unackedMax: number;
   /** Set alike for all nodes. */
   readonly options: Partial<NodeOptions>;
 }
@@ -72,6 +75,7 @@ export function planTree(seed: number, nodesMax: number): TreePlan {
     drift: random() < 0.5 ? 0.01 : 0,
     startFailure: random() < 0.3 ? 0.2 : 0,
     options: planOptions(random, startMs(nodes, nodes[0] as PlannedNode)),
+    unackedMax: random() < 0.15 ? 2 : UNACKED_MAX,
   };
 }
 

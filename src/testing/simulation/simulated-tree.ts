@@ -17,6 +17,7 @@ import { SimulatedClock } from "../world/simulated-clock.js";
 import type { SimulatedHost } from "../world/simulated-host.js";
 import { SimulatedNetwork } from "../world/simulated-network.js";
 import { whileSparing } from "../../tree/supervision/supervisor-stop.js";
+import { setUnackedMax } from "../../tree/session/unacked-max.js";
 import { type HandlerRun, Journal } from "./journal.js";
 import { canHandOver, type PlannedNode, type TreePlan } from "./plan.js";
 import { isLiving, type SimulatedProcess, type Span } from "./process.js";
@@ -111,10 +112,12 @@ export class SimulatedTree implements Forks {
   }
 
   newHost(path: string): SimulatedHost {
-    const { wallSkewMs, drift } = this.plan;
+    const { wallSkewMs, drift, unackedMax } = this.plan;
     const skewMs = (this.random() - 0.5) * wallSkewMs;
     const clockRate = 1 + (this.random() - 0.5) * 2 * drift;
-    return this.network.host(`${path}@${this.processes.length}`, { wallSkewMs: skewMs, clockRate });
+    const host = this.network.host(`${path}@${this.processes.length}`, { wallSkewMs: skewMs, clockRate });
+    setUnackedMax(host.transport, unackedMax);
+    return host;
   }
 
   /** Makes a node, and starts it unless its supervisor does. */

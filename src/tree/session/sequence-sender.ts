@@ -9,7 +9,7 @@
  * Otherwise a round trip above 200 ms would fill a gap two messages at a time, while all newer messages wait behind it.
  *
  * That holds for small messages. Large ones may still be crossing a slow link, so `LossRepair` repeats them. They also
- * wait for the `SendWindow`, and later messages wait behind them.
+ * wait for the `SendWindow`, and later messages wait behind them. Any message waits while `unackedMax` are on the link.
  *
  * Example: messages 1 to 7 leave in one frame, which is lost. After 200 ms number 1 is sent again. The peer acknowledges 1, so 2
  * and 3 follow at once; it acknowledges 3, and 4 to 7 follow. Had the peer stayed silent, number 1 would have come again after
@@ -38,6 +38,8 @@ export interface SequenceSenderPort {
   readonly takesParts: boolean;
   /** Bytes of broadcast bodies that the peer has not acknowledged. */
   readonly broadcastBytes: number;
+  /** The unacknowledged messages that may be on the link. */
+  readonly unackedMax: number;
   /** Returns the ping's number; null if the peer answers no pings. */
   ping(): number | null;
   /** Sends a message that has its number. */
@@ -55,8 +57,10 @@ export interface SequenceSender {
   readonly latest: Message | null;
   /** The messages that may not have arrived, oldest first. */
   readonly unacknowledged: readonly Message[];
-  /** Another message can be kept. */
-  readonly hasRoom: boolean;
+  /** Messages wait because `unackedMax` others are on the link. */
+  readonly isOverflowing: boolean;
+  /** Timeouts since the peer last acknowledged a message. */
+  readonly timeouts?: number;
   readonly window?: SendWindow;
   readonly backlog?: LinkBacklog;
   /** Unacknowledged parts that do not end a message. */
@@ -82,8 +86,6 @@ export interface SequenceSender {
 
 /** Messages that are sent again at once while a gap is being filled. */
 const RETRANSMITTED_MAX = 64;
-/** Messages that wait for an acknowledgement. Credit, and the bound of reports, keep an honest peer far below it. */
-const UNACKED_MAX = 65_536;
 
 /** To a peer that may be anywhere. */
 export class RetransmittingSender implements SequenceSender, RepairedSequence {
@@ -95,6 +97,7 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
   readonly backlog: LinkBacklog;
   readonly #port: SequenceSenderPort;
   readonly #unacked = new Unacknowledged();
+  readonly #unackedMax: number;
   /** When the oldest message was last written; null while none was. */
   #writtenAtMs: number | null = null;
   /** It is written again so long after that. */
@@ -111,6 +114,7 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
 
   constructor(port: SequenceSenderPort) {
     this.#port = port;
+    this.#unackedMax = port.unackedMax;
     this.window = new SendWindow(port.clock);
     this.backlog = new LinkBacklog(this, port.clock);
   }
@@ -127,8 +131,12 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
     return this.#unacked.first(Infinity).map(wholeOf);
   }
 
-  get hasRoom(): boolean {
-    return this.#unacked.size < UNACKED_MAX;
+  get isOverflowing(): boolean {
+    return this.#unacked.size > this.#unackedMax;
+  }
+
+  get timeouts(): number {
+    return this.#timeouts;
   }
 
   take(message: Message): void {
@@ -147,7 +155,8 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
   /** A full window ends with a ping, whose echo acknowledges without the usual delay. */
   #releaseIfAdmitted(message: Message): boolean {
     const bytes = bodyBytes(message);
-    const isAdmitted = this.window.admits(bytes) || !this.answersPings;
+    const hasPlace = this.releasedSeq - this.acknowledgedSeq < this.#unackedMax;
+    const isAdmitted = hasPlace && (this.window.admits(bytes) || !this.answersPings);
     if (isAdmitted) this.#release(message, bytes);
     else this.ping();
     return isAdmitted;
@@ -345,8 +354,8 @@ export class LocalSender implements SequenceSender {
     return [];
   }
 
-  get hasRoom(): boolean {
-    return true;
+  get isOverflowing(): boolean {
+    return false;
   }
 
   take(message: Message): void {

@@ -2,14 +2,16 @@
 import type { Message } from "../protocol/messages.js";
 
 export class Unacknowledged {
-  #messages: Message[] = [];
+  /** The places before `#start` are empty. They go once they are half of all, so an acknowledgement copies little. */
+  #messages: (Message | null)[] = [];
+  #start = 0;
 
   get size(): number {
-    return this.#messages.length;
+    return this.#messages.length - this.#start;
   }
 
   get oldest(): Message | null {
-    return this.#messages[0] ?? null;
+    return this.#messages[this.#start] ?? null;
   }
 
   get latest(): Message | null {
@@ -18,12 +20,12 @@ export class Unacknowledged {
 
   /** So many of the oldest, or all if there are fewer. */
   first(count: number): readonly Message[] {
-    return this.#messages.slice(0, count);
+    return this.#messages.slice(this.#start, this.#start + count) as Message[];
   }
 
   /** The message with this number, which must be unacknowledged. */
   at(seq: number): Message {
-    return this.#messages[seq - (this.#messages[0]?.seq ?? 0)] as Message;
+    return this.#messages[this.#start + seq - (this.oldest?.seq ?? 0)] as Message;
   }
 
   /** Its number is the one after the latest. */
@@ -33,19 +35,27 @@ export class Unacknowledged {
 
   /** Puts a message in place of the one that has its number, if that still waits. */
   replace(message: Message): void {
-    const rank = message.seq - (this.#messages[0]?.seq ?? Infinity);
-    if (rank >= 0 && rank < this.size) this.#messages[rank] = message;
+    const rank = message.seq - (this.oldest?.seq ?? Infinity);
+    if (rank >= 0 && rank < this.size) this.#messages[this.#start + rank] = message;
   }
 
   /** Forgets everything up to this number; returns whether that was anything. */
   acknowledge(seq: number): boolean {
-    const [oldest] = this.#messages;
-    if (oldest === undefined || seq < oldest.seq) return false;
-    this.#messages = this.#messages.slice(seq - oldest.seq + 1);
+    const { oldest } = this;
+    if (oldest === null || seq < oldest.seq) return false;
+    const start = this.#start + seq - oldest.seq + 1;
+    if (2 * start < this.#messages.length) {
+      this.#messages.fill(null, this.#start, start);
+      this.#start = start;
+    } else {
+      this.#messages = this.#messages.slice(start);
+      this.#start = 0;
+    }
     return true;
   }
 
   clear(): void {
     this.#messages = [];
+    this.#start = 0;
   }
 }

@@ -30,6 +30,18 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
+    name: "full-window-ends-session",
+    bug: "a healthy session ends when too many of its messages are unacknowledged",
+    withinSeeds: 60,
+    edits: [
+      {
+        file: "src/tree/session/channel.ts",
+        find: "sender.isOverflowing && this.#isPeerFaulty(sender)",
+        replace: "sender.isOverflowing",
+      },
+    ],
+  },
+  {
     name: "gap-not-noticed",
     bug: "a message after a lost one is taken, and the lost one counts as received",
     withinSeeds: 300,

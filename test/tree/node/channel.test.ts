@@ -12,7 +12,7 @@ interface Written {
 }
 
 /** A parent's end; what it writes is noted. */
-function parentEnd(session = "s", clock = new SimulatedClock()) {
+function parentEnd(session = "s", clock = new SimulatedClock(), overrides: Partial<ChannelPort> = {}) {
   const written: Written[] = [];
   const port: ChannelPort = {
     clock,
@@ -30,6 +30,7 @@ function parentEnd(session = "s", clock = new SimulatedClock()) {
     isBusy: () => false,
     onHeader: () => {},
     overrun: () => {},
+    ...overrides,
   };
   return { channel: new Channel(port, { version: 1, session, broadcastStart: 0 }), written };
 }
@@ -98,4 +99,21 @@ test("a busy turn writes frames while it goes on, of half of what is under way, 
   for (let sent = 0; sent < 1_100; sent++) channel.send({ kind: "heartbeat.ack", seq: 0 }, true);
   channel.flush();
   expect(written.map(({ frame }) => frame.messages.length)).toEqual([64, 64, 127, 254, 256, 256, 79]);
+});
+
+test("a peer that acknowledges none of too many messages loses its session, but only after a long time", async () => {
+  const clock = new SimulatedClock();
+  let overruns = 0;
+  const { channel } = parentEnd("s", clock, { unackedMax: 2, overrun: () => void overruns++ });
+  const sendFor = async (seconds: number): Promise<void> => {
+    for (let tick = 0; tick < 10 * seconds; tick++) {
+      channel.send({ kind: "command.cancel", seq: 0, commandId: "id" });
+      channel.takeAck(0);
+      await clock.advance(100);
+    }
+  };
+  await sendFor(45);
+  expect(overruns).toBe(0);
+  await sendFor(15);
+  expect(overruns).toBe(1);
 });

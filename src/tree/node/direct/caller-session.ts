@@ -22,6 +22,7 @@ import {
 } from "../../protocol/messages.js";
 import { Channel, type ChannelPort, silenceOf } from "../../session/channel.js";
 import { frameApart, type FrameLetter } from "../../session/frame-letter.js";
+import { unackedMaxOf } from "../../session/unacked-max.js";
 import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
 import type { Clock } from "../../../base/time/clock.js";
 import { toCommandRun } from "../children/command-run.js";
@@ -82,6 +83,10 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
 
   get clock(): Clock {
     return this.#core.options.clock;
+  }
+
+  get unackedMax(): number {
+    return unackedMaxOf(this.#core.options.transport);
   }
 
   get maxPayloadBytes(): number {

@@ -13,6 +13,7 @@ import type { CommandRun, Frame, Message, Ticket, UnknownMessage } from "../../p
 import { rememberLatest } from "../../../base/remember-latest.js";
 import { Channel, type ChannelPort } from "../../session/channel.js";
 import type { FrameLetter } from "../../session/frame-letter.js";
+import { unackedMaxOf } from "../../session/unacked-max.js";
 import { type Clock, randomId } from "../../../base/time/clock.js";
 import type { NodeCore, Outlet } from "../core/core.js";
 import type { TicketFault } from "../core/events.js";
@@ -75,6 +76,10 @@ export class MemberSession implements ChannelPort {
 
   get clock(): Clock {
     return this.#core.options.clock;
+  }
+
+  get unackedMax(): number {
+    return unackedMaxOf(this.#core.options.transport);
   }
 
   get maxPayloadBytes(): number {
