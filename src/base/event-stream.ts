@@ -1,4 +1,5 @@
 /** Events as they happen, for `for await`: kept from the moment of the call on, up to a bound. */
+import { LinkedSet } from "./linked-map.js";
 
 /** Events that a slow consumer can fall behind before the oldest are dropped. */
 const BUFFER_MAX = 1_024;
@@ -7,11 +8,16 @@ const BUFFER_BYTES_MAX = 134_217_728;
 
 type Resolve<T> = (result: IteratorResult<T, undefined>) => void;
 
+interface Buffered<T> {
+  readonly event: T;
+  readonly bytes: number;
+}
+
 const LIMITS = { countMax: BUFFER_MAX, bytesMax: BUFFER_BYTES_MAX };
 const DONE = { done: true, value: undefined } as const;
 
 export class EventStream<T> implements AsyncIterableIterator<T> {
-  readonly #buffer: { readonly event: T; readonly bytes: number }[] = [];
+  readonly #buffer = new LinkedSet<Buffered<T>>();
   /** Readers that wait for an event; empty while there is a buffer. */
   readonly #readers: Resolve<T>[] = [];
   readonly #onEnd: () => void;
@@ -28,8 +34,9 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     const reader = this.#readers.shift();
     if (reader !== undefined) return reader({ done: false, value: event });
     this.#bytes += bytes;
-    if (this.#buffer.push({ event, bytes }) > this.#limits.countMax) this.#take();
-    while (this.#bytes > this.#limits.bytesMax && this.#buffer.length > 1) this.#take();
+    this.#buffer.add({ event, bytes });
+    if (this.#buffer.size > this.#limits.countMax) this.#take();
+    while (this.#bytes > this.#limits.bytesMax && this.#buffer.size > 1) this.#take();
   }
 
   /** No more events come; what is kept can still be read. */
@@ -41,13 +48,13 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   }
 
   next(): Promise<IteratorResult<T, undefined>> {
-    if (this.#buffer.length > 0) return Promise.resolve({ done: false, value: this.#take() });
+    if (this.#buffer.size > 0) return Promise.resolve({ done: false, value: this.#take() });
     if (this.#isEnded) return Promise.resolve(DONE);
     return new Promise((resolve) => this.#readers.push(resolve));
   }
 
   return(): Promise<IteratorResult<T, undefined>> {
-    this.#buffer.length = 0;
+    this.#buffer.clear();
     this.#bytes = 0;
     this.end();
     return Promise.resolve(DONE);
@@ -58,8 +65,9 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   }
 
   #take(): T {
-    const oldest = this.#buffer.shift();
-    this.#bytes -= oldest?.bytes ?? 0;
-    return oldest?.event as T;
+    const oldest = this.#buffer.first as Buffered<T>;
+    this.#buffer.delete(oldest);
+    this.#bytes -= oldest.bytes;
+    return oldest.event;
   }
 }

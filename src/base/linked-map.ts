@@ -61,6 +61,10 @@ export class LinkedMap<Key, Item extends {}> {
     return true;
   }
 
+  clear(): void {
+    for (const key of this.#links.keys()) this.delete(key);
+  }
+
   /** Yields the items, oldest first. Like a Map's iterator, it sees what is added or deleted meanwhile. */
   *[Symbol.iterator](): Generator<Item> {
     for (let link = this.#order.first; link !== null; link = this.#after(link)) yield link.item as Item;

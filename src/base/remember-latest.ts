@@ -2,8 +2,5 @@
 export function rememberLatest<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, max: number): void {
   map.delete(key);
   map.set(key, value);
-  for (const oldest of map.keys()) {
-    if (map.size <= max) return;
-    map.delete(oldest);
-  }
+  while (map.size > max) map.delete(map.keys().next().value as Key);
 }

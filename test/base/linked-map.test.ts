@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { LinkedMap, LinkedSet } from "../../src/base/linked-map.js";
 
 const step = fc.record({
-  kind: fc.constantFrom("set", "set", "delete", "next", "restart"),
+  kind: fc.constantFrom("set", "set", "delete", "next", "restart", "clear"),
   key: fc.nat(6),
   item: fc.nat(),
 });
@@ -20,6 +20,7 @@ it("a LinkedMap behaves as a Map, also for an iterator during changes", () => {
         map.set(key, item);
       }
       if (kind === "delete") expect(linked.delete(key)).toBe(map.delete(key));
+      if (kind === "clear") for (const each of [linked, map]) each.clear();
       if (kind === "next") expect(ours.next()).toEqual(theirs.next());
       if (kind === "restart") [ours, theirs] = [linked[Symbol.iterator](), map.values()];
       expect([...linked]).toEqual([...map.values()]);

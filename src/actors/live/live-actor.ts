@@ -6,6 +6,7 @@
  * LA2. An event whose number or key the actor has seen is not applied, also after a restart.
  * LA3. A crash is logged, and reaches nobody but the event's sender and the watchers.
  */
+import { LinkedSet } from "../../base/linked-map.js";
 import type { AnyEventObject, AnyStateMachine, StateValue } from "xstate";
 import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
 import { runDetached } from "../../base/async-context.js";
@@ -93,7 +94,7 @@ export class LiveActor implements PlainActorOptions {
   #ignored = 0;
   #isBusy = false;
   #thrown: unknown;
-  #waiting: Set<WaitingEvent> | null = null;
+  #waiting: LinkedSet<WaitingEvent> | null = null;
   #listeners: Set<LiveListener> | null = null;
   /** The id of each caller, followed by the number of its latest event. A map would take five times the memory. */
   #numbers: (string | number)[] | null = null;
@@ -382,7 +383,7 @@ export class LiveActor implements PlainActorOptions {
   }
 
   #enqueue(incoming: Incoming, identity: EventIdentity | null): Promise<MachineView> {
-    const waiting = (this.#waiting ??= new Set());
+    const waiting = (this.#waiting ??= new LinkedSet());
     // An action of the machine may be the sender. A turn of its own keeps a cycle of such events from blocking the process.
     if (waiting.size === 0) this.clock.defer(() => this.#drain());
     return new Promise((resolve, reject) => waiting.add({ incoming, identity, resolve, reject }));

@@ -5,6 +5,7 @@
  * LC2. An event that may have arrived is repeated only to the same start of the id, which knows its number.
  * LC3. An error says `notStarted` only if no attempt can have been applied.
  */
+import { LinkedSet } from "../../base/linked-map.js";
 import { runDetached } from "../../base/async-context.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import type { LiveRoute } from "../directory/live-protocol.js";
@@ -44,7 +45,7 @@ interface Pending extends SendItem, TimedCall {
 
 interface Queue extends Address {
   readonly key: string;
-  readonly calls: Set<Pending>;
+  readonly calls: LinkedSet<Pending>;
   why: string;
   /** Counts the loops that have worked on it. Only the latest may send. */
   turn: number;
@@ -82,7 +83,7 @@ export class LiveCalls {
       kind,
       id,
       key,
-      calls: new Set<Pending>(),
+      calls: new LinkedSet<Pending>(),
       why: "it has not answered",
       turn: 0,
       isLocal: false,

@@ -2,6 +2,7 @@
  * The changes of this replica's live actors and rooms that other replicas watch. A watching replica has one session and one long
  * poll here, however many actors it watches. Changes stay until a later poll confirms them.
  */
+import { LinkedSet } from "../../base/linked-map.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { MachineView } from "../../tree/statechart/view.js";
 import { AnswerLimit } from "./answer-limit.js";
@@ -28,7 +29,7 @@ interface Session {
   readonly id: string;
   /** The function that ends each watcher. */
   readonly watchers: Map<number, () => void>;
-  readonly changes: Set<WatchedChange>;
+  readonly changes: LinkedSet<WatchedChange>;
   readonly answerLimit: AnswerLimit;
   position: number;
   bytes: number;
@@ -117,7 +118,7 @@ export class WatchSessions {
     const session: Session = {
       id,
       watchers: new Map(),
-      changes: new Set(),
+      changes: new LinkedSet(),
       answerLimit: new AnswerLimit(),
       position: 0,
       bytes: 0,

@@ -4,6 +4,7 @@
  * A free connection goes to the user that holds the fewest. Otherwise, while commits are slow, each of the backlog's
  * reads would wait behind all the commits of actors and workflows.
  */
+import { LinkedSet } from "../linked-map.js";
 import type { Settlers } from "../async/settlers.js";
 import { propertyOf } from "../mishaps.js";
 import type { SqlPool } from "./session.js";
@@ -28,7 +29,7 @@ export function sizeOf(pool: SqlPool): number {
 export class ConnectionLimit {
   readonly max: number;
   /** By user, in the order of their turns. */
-  readonly #waiters = new Map<object, Set<Settlers>>();
+  readonly #waiters = new Map<object, LinkedSet<Settlers>>();
   readonly #held = new WeakMap<object, number>();
   readonly #stalled = new Set<object>();
   #taken = 0;
@@ -41,7 +42,7 @@ export class ConnectionLimit {
   /** Resolves when the caller may check out a connection. Call `release` afterwards. */
   async acquire(user: object = this): Promise<void> {
     if (this.#taken < this.#capacity) return this.#count(user, 1);
-    const waiters = this.#waiters.get(user) ?? new Set();
+    const waiters = this.#waiters.get(user) ?? new LinkedSet();
     this.#waiters.set(user, waiters);
     await new Promise<void>((resolve, reject) => waiters.add({ resolve, reject }));
   }
@@ -76,7 +77,7 @@ export class ConnectionLimit {
       const [user, waiters] = [...this.#waiters].reduce((least, each) =>
         this.#heldBy(each[0]) < this.#heldBy(least[0]) ? each : least,
       );
-      const waiter = waiters.values().next().value as Settlers;
+      const waiter = waiters.first as Settlers;
       waiters.delete(waiter);
       this.#waiters.delete(user);
       if (waiters.size > 0) this.#waiters.set(user, waiters);

@@ -5,6 +5,7 @@
  * YL1. Handlers of one kind resume in their order. The kinds take turns, so a queue of tasks does not keep calls out.
  * YL2. Only the process's own clock yields. Under any other, the machine's speed must not change the order of events.
  */
+import { LinkedSet } from "../linked-map.js";
 import { surface } from "../mishaps.js";
 import type { Clock } from "./clock.js";
 import { realClock } from "./real-clock.js";
@@ -15,7 +16,7 @@ type HandlerKind = "call" | "task" | "step" | "event" | "action" | "promise";
 const BUDGET_MS = 50;
 
 /** No set is empty. */
-const waiting = new Map<HandlerKind, Set<() => void>>();
+const waiting = new Map<HandlerKind, LinkedSet<() => void>>();
 /** When the first handler of this iteration started; null if none has. */
 let startedAtMs: number | null = null;
 let isResuming = false;
@@ -28,7 +29,7 @@ export function mustYield(clock: Clock, nowMs?: number): boolean {
 
 /** Calls back when a handler may start. Call it only after `mustYield` has returned true. */
 export function afterYield(kind: HandlerKind, resume: () => void): void {
-  const queue = waiting.get(kind) ?? new Set();
+  const queue = waiting.get(kind) ?? new LinkedSet();
   queue.add(resume);
   waiting.set(kind, queue);
 }
@@ -64,7 +65,7 @@ async function resumeWaiting(): Promise<void> {
   await Promise.resolve();
   for (const [kind, queue] of waiting) {
     if (isSpent(realClock.now())) return;
-    const resume = queue.values().next().value as () => void;
+    const resume = queue.first as () => void;
     queue.delete(resume);
     waiting.delete(kind);
     if (queue.size > 0) waiting.set(kind, queue); // YL1

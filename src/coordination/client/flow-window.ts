@@ -5,6 +5,7 @@
  * when calls get slow and grows while they are fast, so that a renewal waits for a fraction of a second on any link.
  * Call `tryAcquire` or `acquire` before sending, and `release` once the call has ended.
  */
+import { LinkedSet } from "../../base/linked-map.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import type { Clock } from "../../base/time/clock.js";
 import { inMicrotask } from "../../base/microtask.js";
@@ -34,7 +35,7 @@ const TARGET_MS = 200;
 
 export class FlowWindow {
   readonly #clock: Clock;
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters = new LinkedSet<Waiter>();
   #sizeBytes = INITIAL_BYTES;
   #usedBytes = 0;
   #carriedBytes = 0;
@@ -92,7 +93,7 @@ export class FlowWindow {
   }
 
   #admit(): void {
-    for (const waiter of this.#waiters) {
+    for (let waiter = this.#waiters.first; waiter !== undefined; waiter = this.#waiters.first) {
       if (!this.#fits(waiter.bytes)) return;
       this.#waiters.delete(waiter);
       waiter.grant(this.#take(waiter.bytes));

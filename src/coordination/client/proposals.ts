@@ -7,6 +7,7 @@
  *      `knownBelow` stops a delayed copy from being decided again.
  * PO3. A _hold_ keeps all later proposals in the queue, in their order. Only those with `passesHolds` are sent meanwhile.
  */
+import { LinkedSet } from "../../base/linked-map.js";
 import type { Settlers } from "../../base/async/settlers.js";
 import type { Clock } from "../../base/time/clock.js";
 import { Registry } from "../../tree/calls/registry.js";
@@ -63,10 +64,10 @@ const OVERHEAD_BYTES = 64;
 export class Proposals {
   readonly #port: ProposalsPort;
   /** Numbers of the unanswered proposals, ascending. */
-  readonly #unanswered = new Set<number>();
+  readonly #unanswered = new LinkedSet<number>();
   readonly #queue = new Registry<Pending, number>();
   /** Each has the number of the last proposal before it, ascending. */
-  readonly #holds = new Set<{ readonly after: number }>();
+  readonly #holds = new LinkedSet<{ readonly after: number }>();
   /** The unanswered proposals with `passesHolds`. */
   readonly #passing = new Set<Pending>();
   readonly #pacer: OutcomePacer;
@@ -137,8 +138,7 @@ export class Proposals {
   }
 
   get #oldest(): number {
-    const [oldest = Infinity] = this.#unanswered;
-    return oldest;
+    return this.#unanswered.first ?? Infinity;
   }
 
   #flushSoon(): void {
@@ -184,9 +184,7 @@ export class Proposals {
   }
 
   get #heldAfter(): number {
-    if (this.#holds.size === 0) return Infinity;
-    const [first] = this.#holds;
-    return first?.after ?? Infinity;
+    return this.#holds.first?.after ?? Infinity;
   }
 
   /** Ignores barriers, which may be waiting for a held proposal. */

@@ -1,6 +1,6 @@
 /** An HTTP server refuses what a former holder of a lock sends. */
 import { callable, known, positiveInteger } from "../../base/option-checks.js";
-import { rememberLatest } from "../../base/remember-latest.js";
+import { LinkedMap } from "../../base/linked-map.js";
 
 /** The header that names the token: `{ [TOKEN_HEADER]: String(held.token) }`. */
 export const TOKEN_HEADER = "fencing-token";
@@ -43,10 +43,13 @@ export function guardRequests<Request extends RequestLike, Response extends Resp
   const { nameOf, namesMax = 100_000 } = options;
   callable("options.nameOf", nameOf);
   positiveInteger("options.namesMax", namesMax);
-  const latest = new Map<string, number>();
+  const latest = new LinkedMap<string, { readonly name: string; readonly token: number }>();
   const pass = (name: string, token: number): boolean => {
-    if (!Number.isSafeInteger(token) || token < (latest.get(name) ?? 0)) return false;
-    rememberLatest(latest, name, token, namesMax);
+    if (!Number.isSafeInteger(token) || token < (latest.get(name)?.token ?? 0)) return false;
+    latest.delete(name);
+    latest.set(name, { name, token });
+    const oldest = latest.first;
+    if (oldest !== undefined && latest.size > namesMax) latest.delete(oldest.name);
     return true;
   };
   return (request, response) => {

@@ -202,7 +202,7 @@ export class ActorFeed {
 
   /** Continues a task's run that a move of the actor has interrupted, or else begins a new run. */
   #openRun(name: string, offset: number): Run {
-    const last = this.log.entries.findLast((entry) => entry.type === "run" && entry.run.name === name);
+    const last = this.log.findLast((entry) => entry.type === "run" && entry.run.name === name);
     if (last?.type !== "run" || offset < last.run.next) return { name, next: 0, from: 0, end: null };
     last.run.end = null;
     return last.run;
@@ -216,7 +216,7 @@ export class ActorFeed {
     // No later offset shows that the last chunks are missing.
     if (step !== null && (count ?? 0) > run.next) this.#gap(step);
     // Browsers do not hear of a run without listed chunks.
-    if (!this.log.entries.some((entry) => entry.type === "run" && entry.run === run)) return;
+    if (this.log.findLast((entry) => entry.type === "run" && entry.run === run) === undefined) return;
     this.log.append({ ended: name }, { type: "run", run, offset: Infinity });
     this.#notify();
   }

@@ -36,7 +36,6 @@ export type LogEntry = Subject & { readonly json: string; readonly atMs: number 
 const ENTRY_BYTES = 128;
 
 export class FeedLog {
-  readonly entries: LogEntry[] = [];
   /** The position of the first entry. */
   start = 0;
   bytes = 0;
@@ -44,6 +43,9 @@ export class FeedLog {
   lost: StepMark | null = null;
   readonly #context: LogContext;
   readonly #offer: () => void;
+  /** The first `#dropped` places are empty, because `shift` copies a long array each time. */
+  #entries: (LogEntry | undefined)[] = [];
+  #dropped = 0;
   /** The readers have been offered the entries below this position. */
   #offered = 0;
 
@@ -54,13 +56,22 @@ export class FeedLog {
   }
 
   get end(): number {
-    return this.start + this.entries.length;
+    return this.start + this.#entries.length - this.#dropped;
+  }
+
+  /** Returns undefined for a position before `start` or from `end` on. */
+  at(position: number): LogEntry | undefined {
+    return this.#entries[position - this.start + this.#dropped];
+  }
+
+  findLast(isWanted: (entry: LogEntry) => boolean): LogEntry | undefined {
+    return this.#entries.findLast((entry) => entry !== undefined && isWanted(entry));
   }
 
   append(body: FrameBody, subject: Subject): void {
     const { clock, settings, budget } = this.#context;
     const entry = { ...subject, json: encode(body), atMs: clock.now() };
-    this.entries.push(entry);
+    this.#entries.push(entry);
     this.#count(bytesOf(entry));
     this.trim(settings.bufferBytesMax);
     budget.enforce(settings.totalBufferBytesMax);
@@ -80,15 +91,19 @@ export class FeedLog {
   }
 
   expire(nowMs: number): void {
-    while (isExpired(this.entries[0], nowMs)) this.#dropOldest();
+    while (isExpired(this.at(this.start), nowMs)) this.#dropOldest();
   }
 
   #dropOldest(): void {
-    const entry = this.entries.shift() as LogEntry;
+    const entry = this.at(this.start) as LogEntry;
     const step = stepOf(entry);
     if (step !== null && isLaterStep(step, this.lost)) this.lost = step;
     this.#count(-bytesOf(entry));
     this.start++;
+    this.#entries[this.#dropped++] = undefined;
+    if (2 * this.#dropped < this.#entries.length) return;
+    this.#entries = this.#entries.slice(this.#dropped);
+    this.#dropped = 0;
   }
 
   #count(bytes: number): void {

@@ -59,7 +59,7 @@ export class FeedReader {
     }
     let text = hasGap ? writer.gapFrame() : ""; // GW10
     for (this.#position = Math.max(this.#position, log.start); text.length < WRITE_LENGTH; this.#position++) {
-      const entry = log.entries[this.#position - log.start];
+      const entry = log.at(this.#position);
       if (state !== null && state.position <= this.#position) text += this.#show(state.value, entry, writer); // GW6
       if (entry === undefined) break;
       if (this.#wants(entry)) text += this.#frameOf(entry, writer);

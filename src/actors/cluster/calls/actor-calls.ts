@@ -9,6 +9,7 @@
  * AQ6. Slow steps make the next requests shorter too, so that their calls are answered in time. A long round trip or a
  *      slow commit does not.
  */
+import { LinkedSet } from "../../../base/linked-map.js";
 import { shardOf } from "../../../../machines/actors/placement.js";
 import { runDetached } from "../../../base/async-context.js";
 import type { WaitOptions } from "../../../base/async/deadline.js";
@@ -32,7 +33,7 @@ import { addCallCounts } from "./call-counts.js";
 /** The requests in flight to one shard, and the actors that wait for their turn. */
 interface Window {
   inFlight: number;
-  readonly waiting: Set<() => void>;
+  readonly waiting: LinkedSet<() => void>;
   /** Shared by the actors that wait, until none does. */
   shedder: ActorShedder | null;
 }
@@ -254,14 +255,15 @@ export class ActorCalls implements PendingCallPort {
 
   #windowOf(shard: number): Window {
     let window = this.#windows.get(shard);
-    if (window === undefined) this.#windows.set(shard, (window = { inFlight: 0, waiting: new Set(), shedder: null }));
+    if (window === undefined)
+      this.#windows.set(shard, (window = { inFlight: 0, waiting: new LinkedSet(), shedder: null }));
     return window;
   }
 
   #leave(shard: number): void {
     const window = this.#windows.get(shard) as Window;
-    if (window.waiting.size === 0) return void window.inFlight--;
-    const next = window.waiting.values().next().value as () => void;
+    const next = window.waiting.first;
+    if (next === undefined) return void window.inFlight--;
     window.waiting.delete(next);
     next();
   }

@@ -4,6 +4,7 @@
  * AC1. A watcher gets the chunks of a run before the view that ends the run.
  * AC2. Other chunks stay in the actor's buffer until an answer has room, so a slow caller holds few of them.
  */
+import { LinkedSet } from "../../../base/linked-map.js";
 import { encodeKept } from "../../../tree/protocol/payload.js";
 import type { Shard } from "../../shard/shard.js";
 import { type StepKey, stepKeyOf, type StepMark } from "../../shard/steps/step-mark.js";
@@ -36,7 +37,7 @@ export class SessionStreams {
   readonly #port: SessionPort;
   readonly #readers = new Map<number, Reader>();
   /** The watchers that may have unread entries, in the order of their turns. */
-  readonly #due = new Set<number>();
+  readonly #due = new LinkedSet<number>();
 
   constructor(shard: Shard, port: SessionPort) {
     this.#shard = shard;
@@ -93,7 +94,7 @@ export class SessionStreams {
       this.#due.delete(watcher);
       for (let entry = cursor.take(); entry !== undefined; entry = cursor.take()) {
         this.#port.push(watcher, entry.data);
-        if (!this.#port.hasCapacity()) return void this.#due.add(watcher);
+        if (!this.#port.hasCapacity()) return this.#due.add(watcher);
       }
     }
   }

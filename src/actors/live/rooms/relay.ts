@@ -5,6 +5,7 @@
  * RRL1. One request is in flight, and the same replica gets them all until it refuses, which keeps the order.
  * RRL2. A request that may have arrived is not repeated.
  */
+import { LinkedSet } from "../../../base/linked-map.js";
 import { propertyOf, textOf } from "../../../base/mishaps.js";
 import type { LiveClient } from "../client.js";
 import { roomBytesOf } from "../encoded-views.js";
@@ -27,7 +28,7 @@ export class Relay {
   /** Resolves when the broadcasts so far have been handed over or rejected. */
   settled: Promise<void>;
   readonly #client: LiveClient;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new LinkedSet<Waiting>();
   #path: string | null = null;
 
   /** Sends nothing before the followers have `fetched` the replica's own feed. */

@@ -1,4 +1,5 @@
 /** Bounds the promises of one kind that run on a host. The others wait, and start in the order in which they came. */
+import { LinkedSet } from "../../../base/linked-map.js";
 import type { Clock } from "../../../base/time/clock.js";
 
 export interface SlotHolder {
@@ -10,7 +11,7 @@ export class PromiseSlots {
   readonly #clock: Clock;
   readonly #max: number;
   readonly #holders = new Set<SlotHolder>();
-  readonly #waiting = new Set<SlotHolder>();
+  readonly #waiting = new LinkedSet<SlotHolder>();
 
   constructor(clock: Clock, max: number) {
     this.#clock = clock;

@@ -1,4 +1,5 @@
 /** The actors of a shard that are in memory. It loads them in groups, and drops those that are idle. */
+import { LinkedSet } from "../../../base/linked-map.js";
 import type { Timer } from "../../../base/time/clock.js";
 import { intervalNow, setDelay } from "../../../base/time/manual-clock.js";
 import type { CatchUp } from "../steps/catch-up.js";
@@ -21,7 +22,7 @@ export class Residents {
   readonly #maxAwake: number;
   readonly #all = new Map<string, Resident>();
   /** Those that were idle when they last settled, the least recently used first. */
-  readonly #idle = new Set<Resident>();
+  readonly #idle = new LinkedSet<Resident>();
   /** The loading actors that somebody waits for. */
   readonly #loads = new Map<Resident, PromisedAnswer<void>>();
   #next: Resident[] | undefined;
@@ -85,7 +86,7 @@ export class Residents {
     resident.queuedAtMs = resident.usedAtMs;
     this.#idle.add(resident);
     while (this.#idle.size > this.#maxAwake || (this.#idle.size > 1 && budget.hasTooManyIdle)) {
-      this.#drop(this.#idle.values().next().value as Resident);
+      this.#drop(this.#idle.first as Resident);
     }
     this.#sweepLater(this.#context.kind.settings.idleMs);
   }
