@@ -20,6 +20,7 @@ import type { Peer } from "../../src/workflows/state/state-manager.js";
 import { runCli } from "../cli/run-cli.js";
 import { forever } from "../tree/node/kit.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
+import { testAwaited } from "../workflows/conformance/awaited.js";
 import { conflictLogger, testIds } from "../workflows/conformance/ids.js";
 import { testPort } from "../workflows/conformance/port.js";
 import { testRuns } from "../workflows/conformance/runs.js";
@@ -90,6 +91,9 @@ describe("features", () => {
 });
 describe("scheduling", () => {
   testScheduling(open);
+});
+describe("awaited runs", () => {
+  testAwaited(open);
 });
 
 it("the commands that only visit a database use the schema that is named, and make no tables", async () => {

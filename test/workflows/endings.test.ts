@@ -13,9 +13,11 @@ it("reads many failed undos in turns, and every other run in each look", async (
   const waiter = { resolve: vi.fn(), reject: vi.fn() };
   endings.add("open", waiter);
   for (let place = 0; place < 120; place++) endings.add(`undo-${place}`, { ...waiter, awaitsUndo: true });
-  for (let looks = 0; looks < 4; looks++) await endings.look(endings.ids);
+  for (let looks = 0; looks < 4; looks++) await endings.poll(() => false);
   const asked = list.mock.calls.map(([{ ids = [] }]) => ids);
   expect(asked.map((ids) => [ids[0], ids.length])).toEqual([51, 51, 21, 51].map((length) => ["open", length]));
-  expect(new Set(asked.flat())).toEqual(new Set(endings.ids));
+  expect(new Set(asked.flat())).toEqual(
+    new Set(["open", ...Array.from({ length: 120 }, (_, place) => `undo-${place}`)]),
+  );
   expect(waiter.resolve).not.toHaveBeenCalled();
 });

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { stores } from "../../src/services.js";
 import { storeState } from "../../src/workflows.js";
+import { awaitMany, testAwaited } from "./conformance/awaited.js";
 import { testPort } from "./conformance/port.js";
 import { testRuns } from "./conformance/runs.js";
 import { testScheduling } from "./conformance/scheduling.js";
@@ -25,6 +26,33 @@ describe("runs", () => {
 });
 describe("scheduling", () => {
   testScheduling(open);
+});
+describe("awaited runs", () => {
+  testAwaited(open);
+
+  it.each([
+    ["is too long to read", 10, (place: number) => `ft/workflows/run/other-${place}`],
+    ["is forgotten", 110, (place: number) => `other/${place}`],
+  ])(
+    "notices ends while the history since the last poll %s, and later reads nothing again",
+    async (_, writes, keyOf) => {
+      const { root, poll, end } = await awaitMany(open);
+      const keys = Array.from({ length: 50 }, (_key, place) => keyOf(place));
+      const success = keys.map((key) => ({ type: "put", key, value: 1 }) as const);
+      const removal = success.map(({ key }) => ({ type: "delete", key }) as const);
+      for (let written = 0; written <= writes; written++) {
+        await stores(root).transaction({ success });
+        await stores(root).transaction({ success: removal });
+      }
+      for (let place = 0; place < 12; place++) {
+        await end(place);
+        const { read, told } = await poll();
+        expect(told).toEqual([`${place} completed`]);
+        if (place === 0) expect(read).toBe(120);
+      }
+      expect(await poll()).toEqual({ read: 0, told: [] });
+    },
+  );
 });
 
 it("leaves no key of a deleted run, or of an orchestrator that has closed", async () => {

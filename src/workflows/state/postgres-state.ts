@@ -37,6 +37,7 @@ import {
   type CommitOutcome,
   type DefinedWorkflow,
   type EndedChild,
+  type EndingFilter,
   FREE_MAX,
   HELD_PAGE_MAX,
   type HeldPage,
@@ -201,6 +202,17 @@ class StateInPostgres implements PostgresState {
 
   list(query: RunQuery): Promise<readonly RunSummary[]> {
     return this.#database.rows<RunSummary>(...listStatement(this.#s, query));
+  }
+
+  /**
+   * No table lists what was written since a poll: `ended_ms` is by the writer's clock, and a deleted run leaves no row. So
+   * the server checks each id, but reads no summary. The subquery keeps the planner from estimating each id.
+   */
+  endingFilter(): EndingFilter {
+    const statement = `select to_json(id)::text as json from (select unnest($1::text[]) collate "C" as id
+      except select workflow_id from ${this.#s}.workflow_states
+        where workflow_id = any((select $1::text[])::text[]) and status not in ('completed', 'failed', 'cancelled')) ended`;
+    return { next: (awaited) => this.#database.rows<string>(statement, [[...awaited.elsewhere()]]) };
   }
 
   /** The subquery keeps the planner from walking the primary key through all runs. */

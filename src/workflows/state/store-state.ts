@@ -18,6 +18,7 @@ import {
   type CommitOutcome,
   type DefinedWorkflow,
   type EndedChild,
+  type EndingFilter,
   HELD_PAGE_MAX,
   type HeldPage,
   type HeldRun,
@@ -29,6 +30,7 @@ import {
   type UserWrite,
 } from "./state-manager.js";
 import { StoreDefinitions } from "./store-definitions.js";
+import { StoreEndingFilter } from "./store-ending-filter.js";
 import {
   endedKey,
   type Head,
@@ -82,6 +84,7 @@ export class StoreState implements StateManager {
   readonly retention = { endedMax: 1_000 };
   readonly longQueue: StoreLongQueue;
   readonly space: StoreSpace;
+  readonly #node: Endpoint;
   readonly #store: Store;
   readonly #clock: Clock;
   readonly #definitions: StoreDefinitions;
@@ -96,6 +99,7 @@ export class StoreState implements StateManager {
 
   constructor(node: Endpoint) {
     let count = 0;
+    this.#node = node;
     this.#store = stores(node);
     this.#clock = node.clock;
     this.#sweepAtMs = node.clock.now() + SWEEP_MS;
@@ -152,6 +156,10 @@ export class StoreState implements StateManager {
       if (step === undefined || hasStep(await this.load(summary.id), step)) found.push(summary);
     }
     return found.slice(offset);
+  }
+
+  endingFilter(): EndingFilter {
+    return new StoreEndingFilter(this.#node);
   }
 
   async held(holders: readonly string[], after: string): Promise<HeldPage> {
