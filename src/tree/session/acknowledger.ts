@@ -3,19 +3,25 @@
  *
  * Fast because: when many wait at once, as after a command to all, one broadcast tells all of them; a frame for each would
  * cost the server and both ends as much as the answer that it acknowledges (decision 33).
+ *
+ * The bytes of that broadcast grow with the square of the connections. So a wide parent sends one frame to each connection
+ * instead. It still broadcasts to children whose channel names no connection: confined ones, and those of 0.9.0 and older.
  */
 import type { Clock } from "../../base/time/clock.js";
 import { FRAME_OVERHEAD_BYTES } from "../protocol/codec.js";
 import { ACKS_MAX } from "../protocol/fields.js";
-import type { Message } from "../protocol/messages.js";
+import type { HeartbeatAcks, Message } from "../protocol/messages.js";
 import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
 import type { Channel } from "./channel.js";
+import { isWide } from "./wide.js";
 
 export interface AcknowledgerPort {
   readonly clock: Clock;
   readonly maxPayloadBytes: number;
   /** Children whose session is open. */
   readonly openCount: number;
+  /** Those of them that run in other threads. */
+  readonly distantCount: number;
   publish(message: Message): void;
 }
 
@@ -55,8 +61,9 @@ export class Acknowledger implements AlarmPort {
   }
 
   wake(nowMs: number): number {
-    const owing = this.#takeOwing();
-    if (this.#areMany(owing)) this.#publish(this.#tellTogether(owing));
+    const all = this.#takeOwing();
+    const owing = isWide(this.#port.distantCount) ? this.#tellConnections(all, nowMs) : all;
+    if (this.#areMany(owing)) for (const acks of this.#split(this.#tellTogether(owing))) this.#port.publish(acks);
     else for (const channel of owing) this.#tell(channel, nowMs);
     return this.#waiting.reduce((atMs, { ackAtMs }) => Math.min(atMs, ackAtMs ?? Infinity), Infinity);
   }
@@ -67,7 +74,28 @@ export class Acknowledger implements AlarmPort {
     if (length < TOGETHER_MIN || length > ACKS_MAX || roomBytes < length * ACK_BYTES_MAX) return NONE;
     const isDueSoon = (this.#waiting[0]?.ackAtMs ?? 0) <= this.clock.now() + SOON_MS;
     if (!isDueSoon || !this.#areMany(this.#waiting)) return NONE;
+    if (isWide(this.#port.distantCount) && this.#waiting.some(({ connection }) => connection !== "")) return NONE;
     return [{ kind: "heartbeat.acks", seq: 0, acks: this.#tellTogether(this.#takeOwing()) }];
+  }
+
+  /** Returns the channels that name no connection, and so remain to be told. */
+  #tellConnections(owing: readonly Channel[], nowMs: number): readonly Channel[] {
+    const byConnection = new Map<string, Channel[]>();
+    for (const channel of owing) {
+      const channels = byConnection.get(channel.connection) ?? [];
+      channels.push(channel);
+      byConnection.set(channel.connection, channels);
+    }
+    for (const [connection, channels] of byConnection) if (connection !== "") this.#tellConnection(channels, nowMs);
+    return byConnection.get("") ?? [];
+  }
+
+  /** The child that spoke last is the likeliest to be there still. Its own number is in the frame's header. */
+  #tellConnection(channels: readonly Channel[], nowMs: number): void {
+    const carrier = channels.at(-1) as Channel;
+    const messages = this.#split(this.#tellTogether(channels.slice(0, -1)));
+    if (messages.length === 0) this.#tell(carrier, nowMs);
+    for (const message of messages) carrier.send({ ...message, passOn: true });
   }
 
   #areMany({ length }: readonly Channel[]): boolean {
@@ -97,11 +125,14 @@ export class Acknowledger implements AlarmPort {
     return acks;
   }
 
-  #publish(acks: readonly (string | number)[]): void {
+  /** Into messages that each fit into a frame. */
+  #split(acks: readonly (string | number)[]): readonly HeartbeatAcks[] {
+    const messages: HeartbeatAcks[] = [];
     const room = Math.min(ACKS_MAX, Math.floor((this.#port.maxPayloadBytes - FRAME_OVERHEAD_BYTES) / ACK_BYTES_MAX));
     for (let at = 0; at < acks.length; at += 2 * room) {
-      this.#port.publish({ kind: "heartbeat.acks", seq: 0, acks: acks.slice(at, at + 2 * room) });
+      messages.push({ kind: "heartbeat.acks", seq: 0, acks: acks.slice(at, at + 2 * room) });
     }
+    return messages;
   }
 }
 

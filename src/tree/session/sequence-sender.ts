@@ -44,6 +44,8 @@ export interface SequenceSenderPort {
   ping(): number | null;
   /** Sends a message that has its number. */
   forward(message: Message): void;
+  /** When to make a repeat that is due at this time. It is later while a wide parent has many frames to read. */
+  repeatAtMs(dueAtMs: number): number;
   /** An acknowledgement is overdue. */
   timedOut(): void;
 }
@@ -260,7 +262,7 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
 
   wake(nowMs: number): number {
     if (this.#writtenAtMs === null) return Infinity;
-    const dueAtMs = this.#writtenAtMs + this.#pauseMs;
+    const dueAtMs = this.#port.repeatAtMs(this.#writtenAtMs + this.#pauseMs);
     if (nowMs < dueAtMs) return dueAtMs;
     this.#timeouts += 1;
     this.#port.timedOut();

@@ -80,7 +80,13 @@ test("a frame with a call is not worth sending late: it would tell how long its 
 test("what is acknowledged along with a broadcast never makes it unreadable, whatever room there is", async () => {
   const clock = new SimulatedClock();
   for (const count of [65_536, 65_537]) {
-    const acknowledger = new Acknowledger({ clock, maxPayloadBytes: 2 ** 24, openCount: count, publish: () => {} });
+    const acknowledger = new Acknowledger({
+      clock,
+      maxPayloadBytes: 2 ** 24,
+      openCount: count,
+      distantCount: count,
+      publish: () => {},
+    });
     for (let n = 0; n < count; n++) {
       const { channel } = parentEnd(`s${n}`, clock);
       channel.ackAtMs = clock.now();

@@ -11,6 +11,8 @@ function slowPeerAfter(messages: number): (seq: number) => number {
     wakeAt: () => {},
     takesParts: true,
     broadcastBytes: 0,
+    unackedMax: 65_536,
+    repeatAtMs: (dueAtMs) => dueAtMs,
     ping: () => 1,
     timedOut: () => {},
     forward: () => void repeated++,

@@ -74,7 +74,7 @@ export function toFrame(json: string): KnownFrame {
 }
 
 /** What an optional field that an example leaves out stands for. */
-const EMPTY: Partial<Record<FieldType, unknown>> = { bool: false, uint: 0, text: "", origin: null, epoch: [] };
+const EMPTY: Partial<Record<FieldType, unknown>> = { bool: false, uint: 0, id: "", text: "", origin: null, epoch: [] };
 
 function withBytes(message: Message): Message {
   const record = message as unknown as Record<string, string>;

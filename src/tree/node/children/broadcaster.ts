@@ -6,21 +6,24 @@
  * B2. Children acknowledge broadcasts in whatever they send upward.
  * B3. What all open children acknowledged is forgotten, and the log is bounded.
  * B4. A large message is broadcast in parts, all at once, so that a slow child delays no other.
+ * B5. While more children lack a broadcast than a narrow parent has, its refills wait for the slack; see repeat-holds.ts.
  */
 import { estimateBytes, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
 import type { Message } from "../../protocol/messages.js";
-import { bodyBytes, MESSAGE_PARTS_MAX, PART_CHUNK_BYTES, split } from "../../protocol/parts.js";
+import { bodyBytes, isLeadingPart, MESSAGE_PARTS_MAX, PART_CHUNK_BYTES, split } from "../../protocol/parts.js";
 import { allBelow } from "../../protocol/sequence.js";
 import { broadcastSubject } from "../../protocol/subjects.js";
 import { Acknowledger, type AcknowledgerPort } from "../../session/acknowledger.js";
 import type { Channel } from "../../session/channel.js";
 import { broadcastFrame } from "../../session/frame-letter.js";
 import { isTimed } from "../../session/lateness.js";
+import { isWide } from "../../session/wide.js";
 import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
 import { type Clock, randomId } from "../../../base/time/clock.js";
 import type { NodeCore, Outlet } from "../core/core.js";
 import type { ChildLink } from "./child-link.js";
 import { type BroadcastLog, Refill } from "./refill.js";
+import { RepeatHolds, type RepeatHoldsPort } from "./repeat-holds.js";
 
 /** Broadcasts kept for refilling. */
 const LOG_MAX = 1_024;
@@ -42,13 +45,16 @@ export interface BroadcasterPort {
   /** Below which they stand. */
   readonly path: string;
   readonly openCount: number;
+  /** Those of them that run in other threads. */
+  readonly distantCount: number;
   open(): Iterable<ChildLink>;
 }
 
-export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog {
+export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, RepeatHoldsPort {
   /** Names this parent's broadcast sequence; new at each start. */
   readonly session: string;
   lastSentMs = -Infinity;
+  readonly holds: RepeatHolds = new RepeatHolds(this);
   readonly #core: NodeCore;
   readonly #outlet: Outlet;
   readonly #port: BroadcasterPort;
@@ -57,6 +63,8 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog {
   /** Unacknowledged broadcasts, oldest first; the last one has number `#seq`. */
   #log: Sent[] = [];
   readonly #refills = new Alarm(this);
+  /** As the last look at the children has found it (B5). */
+  #refillSlackMs = 0;
   /** Made for the first child that waits. */
   #acknowledger: Acknowledger | null = null;
 
@@ -78,6 +86,18 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog {
 
   get openCount(): number {
     return this.#port.openCount;
+  }
+
+  get distantCount(): number {
+    return this.#port.distantCount;
+  }
+
+  get deadMs(): number {
+    return this.#core.options.failureDetector.deadMs;
+  }
+
+  askToHold(holdMs: number): void {
+    this.publish(holdOf(holdMs));
   }
 
   /** What is owed to this child is due at this time, unless something else tells it. */
@@ -143,7 +163,8 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog {
 
   #write(message: Message, ttlMs: number): void {
     this.lastSentMs = this.#core.now();
-    const messages = this.#acknowledger === null ? [message] : this.#withAcks(message, this.#acknowledger);
+    const own = this.#acknowledger === null ? [message] : this.#withAcks(message, this.#acknowledger);
+    const messages = message.seq === 0 || isLeadingPart(message) ? own : this.#withHold(own);
     this.#core.tap?.carried(this.#core.path, allBelow(this.#port.path), messages);
     this.#core.publish(this.#outlet, broadcastFrame(messages, this.session, this.#core.options.clock), ttlMs);
   }
@@ -155,11 +176,25 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog {
     return [...acknowledger.takeAlong(roomBytes), message];
   }
 
+  #withHold(messages: readonly Message[]): readonly Message[] {
+    if (this.holds.slackMs === 0) return messages;
+    const bytes = messages.reduce((sum, message) => sum + estimateBytes(message), estimateBytes(holdOf(0)));
+    if (FRAME_OVERHEAD_BYTES + bytes > this.maxPayloadBytes) return messages;
+    return [holdOf(this.holds.holdForBroadcast()), ...messages];
+  }
+
   /** Looks after each child that is behind. */
   wake(nowMs: number): number {
+    this.#refillSlackMs = this.#areManyBehind() ? this.holds.slackMs : 0; // B5
     const acknowledged = this.#leastAck((link) => this.#refill(link, nowMs));
     this.#forget(acknowledged);
     return acknowledged < this.#seq ? nowMs + REFILL_MS : Infinity;
+  }
+
+  #areManyBehind(): boolean {
+    let behind = 0;
+    if (isWide(this.distantCount)) this.#leastAck(() => behind++);
+    return isWide(behind);
   }
 
   #refill(link: ChildLink, nowMs: number): void {
@@ -169,7 +204,9 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog {
   }
 
   isOverdue(seq: number, nowMs: number): boolean {
-    return seq <= this.#seq && (this.#entry(seq)?.sentAtMs ?? -Infinity) <= nowMs - REFILL_MS;
+    if (seq > this.#seq) return false;
+    const sentAtMs = this.#entry(seq)?.sentAtMs ?? -Infinity;
+    return this.holds.repeatAtMs(sentAtMs + REFILL_MS + this.#refillSlackMs) <= nowMs;
   }
 
   messageAt(seq: number): Message {
@@ -195,4 +232,8 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog {
     const keep = this.#seq - acknowledged;
     if (keep < this.#log.length) this.#log.splice(0, this.#log.length - keep); // B3
   }
+}
+
+function holdOf(holdMs: number): Message {
+  return { kind: "heartbeat.acks", seq: 0, acks: [], holdMs };
 }
