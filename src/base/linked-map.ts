@@ -28,6 +28,11 @@ export class LinkedMap<Key, Item extends {}> {
     return this.#order.first?.item;
   }
 
+  /** The newest item; undefined if there is none. */
+  get last(): Item | undefined {
+    return this.#order.last?.item;
+  }
+
   has(key: Key): boolean {
     return this.#links.has(key);
   }

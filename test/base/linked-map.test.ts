@@ -25,6 +25,7 @@ it("a LinkedMap behaves as a Map, also for an iterator during changes", () => {
       if (kind === "restart") [ours, theirs] = [linked[Symbol.iterator](), map.values()];
       expect([...linked]).toEqual([...map.values()]);
       expect(linked.first).toBe(map.values().next().value);
+      expect(linked.last).toBe([...map.values()].at(-1));
       expect([linked.size, linked.has(key), linked.get(key)]).toEqual([map.size, map.has(key), map.get(key)]);
     }
   });

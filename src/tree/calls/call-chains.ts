@@ -10,12 +10,13 @@
  * CHN2. The calls of one chain and depth are sent in order.
  * CHN3. A call is sent without credit only once. If the peer has no place for it, it still counts for CHN1.
  */
+import { LinkedSet } from "../../base/linked-map.js";
 import type { CallEntry, OutgoingCall } from "./call-entry.js";
 
 /** The calls of a chain that have the same number of hops. */
 interface Depth {
   readonly sent: Set<CallEntry>;
-  readonly waiting: Set<CallEntry>;
+  readonly waiting: LinkedSet<CallEntry>;
 }
 
 /** By hops. No depth is empty. */
@@ -35,7 +36,7 @@ export class CallChains {
   /** The call by which each entry was filed. An entry gets another when the first of several callers gives up. */
   readonly #filed = new Map<CallEntry, OutgoingCall>();
   /** The chains that may have a nested call to send. */
-  readonly #changed = new Set<Chain>();
+  readonly #changed = new LinkedSet<Chain>();
   /** The calls that were sent without credit, until they end or the peer rejects them. */
   readonly #withoutCredit = new Set<CallEntry>();
   readonly #rejected = new Set<CallEntry>();
@@ -59,10 +60,6 @@ export class CallChains {
   /** Whether the peer may yet reject a call that was sent without credit. */
   get mayBeRejected(): boolean {
     return this.#withoutCredit.size > 0;
-  }
-
-  wasRejected(entry: CallEntry): boolean {
-    return this.#rejected.has(entry);
   }
 
   count(call: OutgoingCall): ChainCount {
@@ -110,14 +107,14 @@ export class CallChains {
     if (depth.waiting.delete(entry)) this.#waitingCount--;
     depth.sent.delete(entry);
     if (depth.sent.size + depth.waiting.size === 0) chain.delete(hopsOf(call));
-    if (chain.size > 0) return void this.#changed.add(chain);
+    if (chain.size > 0) return this.#changed.add(chain);
     this.#chains.delete(chainIdOf(call));
     this.#changed.delete(chain);
   }
 
   /** Returns the next call to send without credit. The table must send it at once. */
   takeNested(): CallEntry | undefined {
-    for (const chain of this.#changed) {
+    for (let chain = this.#changed.first; chain !== undefined; chain = this.#changed.first) {
       const entry = firstNested(chain);
       if (entry !== undefined) {
         this.#withoutCredit.add(entry);
@@ -133,7 +130,7 @@ export class CallChains {
     const call = this.#filed.get(entry) ?? entry.call;
     this.#filed.set(entry, call);
     const chain = this.#chains.get(chainIdOf(call)) ?? new Map<number, Depth>();
-    const depth = chain.get(hopsOf(call)) ?? { sent: new Set(), waiting: new Set() };
+    const depth = chain.get(hopsOf(call)) ?? { sent: new Set(), waiting: new LinkedSet() };
     this.#chains.set(chainIdOf(call), chain);
     chain.set(hopsOf(call), depth);
     this.#changed.add(chain);
@@ -151,7 +148,7 @@ function chainIdOf({ id, content }: OutgoingCall): string {
 
 function firstNested(chain: Chain): CallEntry | undefined {
   for (const [hops, { sent, waiting }] of chain) {
-    if (waiting.size > 0 && sent.size < outerCount(chain, hops)) return waiting.values().next().value; // CHN1, CHN2
+    if (waiting.size > 0 && sent.size < outerCount(chain, hops)) return waiting.first; // CHN1, CHN2
   }
   return undefined;
 }

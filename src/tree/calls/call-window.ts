@@ -6,6 +6,7 @@
  * requests that a much later one has overtaken no longer count as bytes on the link.
  */
 import { Footprint } from "../../../machines/log/footprint.js";
+import { LinkedSet } from "../../base/linked-map.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
 
 /** Of the requests and their expected answers. The limit grows while answers are prompt, and shrinks while they are not. */
@@ -35,9 +36,9 @@ export class CallWindow {
   readonly #clock: Clock;
   readonly #inFlightMax: number;
   readonly #onIdle: () => void;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new LinkedSet<Waiting>();
   /** The requests that may occupy the link, the oldest first. */
-  readonly #onLink = new Set<Sent>();
+  readonly #onLink = new LinkedSet<Sent>();
   #probeTimer: Timer | null = null;
   #fastestMs = Infinity;
   #inFlight = 0;
@@ -80,8 +81,10 @@ export class CallWindow {
   }
 
   rejectWaiting(error: unknown): void {
-    for (const waiting of this.#waiting) waiting.reject(error);
-    this.#waiting.clear();
+    for (const waiting of this.#waiting) {
+      this.#waiting.delete(waiting);
+      waiting.reject(error);
+    }
   }
 
   async #hold<Answer>(request: () => Promise<Answer>): Promise<Answer> {
@@ -122,7 +125,7 @@ export class CallWindow {
 
   #probe(): void {
     this.#probeTimer = null;
-    const newest = [...this.#waiting].at(-1);
+    const newest = this.#waiting.last;
     if (newest === undefined) return;
     this.#waiting.delete(newest);
     newest.start();

@@ -9,6 +9,7 @@
  * HQ5. A call that waits for the limit of its operation is _blocked_, and holds up no other operation. One caller's calls
  *      still start in order: before a later one starts, a blocked one is skipped, or started if the limit spares it.
  */
+import { LinkedSet } from "../../../base/linked-map.js";
 import { afterYield, mustYield } from "../../../base/time/yielding.js";
 import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
 import { type Call, type Outcome, refused, URGENT_CALLS_MAX } from "../../calls/call.js";
@@ -58,8 +59,8 @@ export class HandlerQueue<Entry extends QueuedCall> {
   #limits: OperationLimits | null = null;
   /** The operations that have succeeded in time beside other handlers. A limit helps no others. */
   #wereInTime: Set<string> | null = null;
-  /** Whether an urgent call may be waiting. */
-  #hasUrgent = false;
+  /** The waiting calls that are urgent. Made for the first of them. */
+  #urgent: LinkedSet<Entry> | null = null;
   #isPumping = false;
   /** Whether the waiting calls lack time in the event loop, and not slots. */
   #isYielding = false;
@@ -156,7 +157,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
   add(entry: Entry): void {
     this.#waiting.add(entry.id, entry);
     this.#countWaiting(entry, 1);
-    this.#hasUrgent ||= entry.call.urgent;
+    if (entry.call.urgent) (this.#urgent ??= new LinkedSet()).add(entry);
     if (this.#isUsers) this.#shedder ??= new LoadShedder(); // HQ4
   }
 
@@ -167,7 +168,9 @@ export class HandlerQueue<Entry extends QueuedCall> {
   }
 
   delete(entry: Entry): void {
-    if (this.#waiting.delete(entry.id)) this.#countWaiting(entry, -1);
+    if (!this.#waiting.delete(entry.id)) return;
+    this.#urgent?.delete(entry);
+    this.#countWaiting(entry, -1);
   }
 
   #countWaiting({ call }: Entry, change: 1 | -1): void {
@@ -235,17 +238,18 @@ export class HandlerQueue<Entry extends QueuedCall> {
     if (this.#contenders === 0 && this.#limits?.isAnyCrowded !== true) return;
     this.#isPumping = true;
     try {
-      this.#startWaiting();
+      const lacksSlot = this.#startInOrder(this.#waiting.values());
+      if (lacksSlot && this.#urgent !== null) this.#startInOrder(this.#urgent); // HQ1
     } finally {
       this.#isPumping = false;
     }
   }
 
-  #startWaiting(): void {
+  /** Returns true if it has stopped at a call that has no slot, or must yield. */
+  #startInOrder(waiting: Iterable<Entry>): boolean {
     const { supervision, autonomous } = this.#core.options;
-    let isUrgentLeft = false;
     let blocked: BlockedCalls<Entry> | null = null;
-    for (const entry of this.#waiting.values()) {
+    for (const entry of waiting) {
       const { call } = entry;
       const nowMs = this.#core.now();
       const limit = this.#limitOf(call);
@@ -253,19 +257,17 @@ export class HandlerQueue<Entry extends QueuedCall> {
       else if (limit?.skips(entry.deadlineAtMs - nowMs) === true) this.#skip(entry);
       else if (isReached(limit)) (blocked ??= new BlockedCalls(this.#core)).add(entry); // HQ5
       else if (this.#canSpareCall(limit) && this.#isHopeless(entry, nowMs)) this.#skip(entry);
-      else if (!this.#hasSlot(call) || (!call.urgent && this.#yields(nowMs))) {
-        if (!this.#hasUrgent) return; // HQ1
-        isUrgentLeft ||= call.urgent;
-      } else if (this.#hasLease(call, nowMs)) {
+      else if (!this.#hasSlot(call) || (!call.urgent && this.#yields(nowMs))) return true;
+      else if (this.#hasLease(call, nowMs)) {
         if (blocked === null || call.urgent) this.#start(entry, nowMs);
-        else if (!this.#startAfter(blocked.takeBefore(entry), entry) && !this.#hasUrgent) return;
-      } else {
-        if (!supervision.isOfReplica && !autonomous) return this.#refuseDirect(this.#waiting.values());
-        this.#refuseDirect([entry]);
-        isUrgentLeft ||= call.urgent;
+        else if (!this.#startAfter(blocked.takeBefore(entry), entry)) return true;
+      } else if (supervision.isOfReplica || autonomous) this.#refuseDirect([entry]);
+      else {
+        this.#refuseDirect(this.#waiting.values());
+        break;
       }
     }
-    this.#hasUrgent = isUrgentLeft;
+    return false;
   }
 
   /** Starts a call after the blocked ones of its caller (HQ5). Returns false if one of them has to wait after all. */

@@ -25,6 +25,7 @@ import { Registry } from "../../calls/registry.js";
 import { isReservedName, TICKET_REQUEST } from "../../protocol/direct.js";
 import { pathBelow, splitTarget } from "../../protocol/path.js";
 import { encodePayload } from "../../protocol/payload.js";
+import { LinkedSet } from "../../../base/linked-map.js";
 import { rememberLatest } from "../../../base/remember-latest.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Children } from "../children/children.js";
@@ -69,7 +70,7 @@ export class Balancer implements PoolEntrance, AttemptPort, DeadlinesPort {
   readonly #children: Children;
   readonly #calls = new Registry<PoolCall>();
   /** Of those, what no member has, oldest first. */
-  readonly #waiting = new Set<PoolCall>();
+  readonly #waiting = new LinkedSet<PoolCall>();
   readonly #outcomes: OutcomeCache;
   /** By the id of an idempotent call, the boot id of the last member that was lost with it. */
   readonly #lostBoots = new Map<string, string>();
@@ -94,7 +95,7 @@ export class Balancer implements PoolEntrance, AttemptPort, DeadlinesPort {
     return this.#calls.size;
   }
 
-  get waiting(): ReadonlySet<PoolCall> {
+  get waiting(): LinkedSet<PoolCall> {
     return this.#waiting;
   }
 

@@ -3,8 +3,10 @@
  *
  * A waiting call does not count as taken, so the child gets no credit for further ones.
  */
+import { LinkedMap } from "../../../base/linked-map.js";
 
 export interface WaitingCall {
+  readonly id: string;
   /** The session in which it arrived. The child sends it again in a later one. */
   readonly session: string;
   /** Passes the call on, or rejects it. */
@@ -14,7 +16,7 @@ export interface WaitingCall {
 export class ChildQueue {
   /** The ids of the calls in flight. */
   readonly running = new Set<string>();
-  readonly waiting = new Map<string, WaitingCall>();
+  readonly waiting = new LinkedMap<string, WaitingCall>();
   /** As the latest grant had it. */
   callsMax = 1;
 
@@ -29,9 +31,9 @@ export class ChildQueue {
 
   /** Resumes waiting calls while there is room. */
   resume(session: string): void {
-    for (const [id, call] of this.waiting) {
+    for (const call of this.waiting) {
       if (this.running.size >= this.callsMax) break;
-      this.waiting.delete(id);
+      this.waiting.delete(call.id);
       if (call.session === session) call.resume();
     }
   }
