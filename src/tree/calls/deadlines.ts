@@ -10,30 +10,30 @@ import { Heap } from "../../../machines/state/heap.js";
 import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
 import type { Clock } from "../../base/time/clock.js";
 
-export interface DeadlinesPort {
+export interface DeadlinesPort<Id = string> {
   readonly clock: Clock;
-  pendingIds(): Iterable<string>;
+  pendingIds(): Iterable<Id>;
   /** Returns Infinity for a call that has ended. */
-  dueAtMs(id: string): number;
+  dueAtMs(id: Id): number;
   /** Ends the call, or answers those of its callers that are due. */
-  expire(id: string, nowMs: number): void;
+  expire(id: Id, nowMs: number): void;
 }
 
-interface Due {
-  readonly id: string;
+interface Due<Id> {
+  readonly id: Id;
   readonly atMs: number;
   /** Calls that are due together expire in the order of their arrival. */
   readonly order: number;
 }
 
-export class Deadlines implements AlarmPort {
-  readonly #port: DeadlinesPort;
+export class Deadlines<Id = string> implements AlarmPort {
+  readonly #port: DeadlinesPort<Id>;
   readonly #alarm = new Alarm(this);
-  #heap: Heap<Due> | null = null;
+  #heap: Heap<Due<Id>> | null = null;
   #added = 0;
   #addedMax = 0;
 
-  constructor(port: DeadlinesPort) {
+  constructor(port: DeadlinesPort<Id>) {
     this.#port = port;
   }
 
@@ -41,7 +41,7 @@ export class Deadlines implements AlarmPort {
     return this.#port.clock;
   }
 
-  cover(id: string, atMs: number): void {
+  cover(id: Id, atMs: number): void {
     this.#alarm.coverUntil(atMs);
     if (this.#heap === null) return;
     if (this.#added < this.#addedMax) this.#heap.add({ id, atMs, order: this.#added++ });
@@ -68,8 +68,8 @@ export class Deadlines implements AlarmPort {
     return Infinity;
   }
 
-  #scan(): Heap<Due> {
-    const heap = new Heap(isEarlier);
+  #scan(): Heap<Due<Id>> {
+    const heap = new Heap<Due<Id>>(isEarlier);
     this.#added = 0;
     for (const id of this.#port.pendingIds()) heap.add({ id, atMs: this.#port.dueAtMs(id), order: this.#added++ });
     this.#addedMax = 2 * this.#added;
@@ -77,6 +77,6 @@ export class Deadlines implements AlarmPort {
   }
 }
 
-function isEarlier(one: Due, other: Due): boolean {
+function isEarlier(one: Due<unknown>, other: Due<unknown>): boolean {
   return one.atMs === other.atMs ? one.order < other.order : one.atMs < other.atMs;
 }

@@ -3,6 +3,7 @@
  */
 import { nextBackoffMs } from "../../../../machines/supervision/backoff.js";
 import { CANCELLED, CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call-entry.js";
+import { hopsOf } from "../../calls/call-chains.js";
 import { type CallSink, type Outcome, refused, uncompleted, withoutCertainty } from "../../calls/call.js";
 import { crashesIn } from "../../calls/crashes.js";
 import { CommandError, type CommandErrorCode } from "../../../base/errors.js";
@@ -16,10 +17,12 @@ import type { DirectCall, RoutableCall } from "../direct/direct-call.js";
 import type { DirectRoutes } from "../direct/direct-routes.js";
 import type { MemberLoss } from "../direct/route-member.js";
 import type { Measured } from "../options/instruments.js";
+import { KEY_HEADER } from "../options/pool-options.js";
 import { beginCall, endCall, withHeaders } from "./measured-calls.js";
 import { isLoop, type PreparedCall, type Uncompleted } from "./prepared-call.js";
 import type { Destination, Way } from "../routing/way.js";
-import type { Retries, Waiting } from "./retries.js";
+import type { Retries } from "./retries.js";
+import type { Waiting } from "./retry-line.js";
 import { noteOverload } from "../core/overload.js";
 import { isLibraryCall } from "../../protocol/direct.js";
 
@@ -85,7 +88,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   /** It was sent and not answered. */
   #isUnderWay = false;
   /** Why it waits to be sent again; null while it does not. */
-  #refusal: Outcome | null = null;
+  refusal: Outcome | null = null;
   #forgetSignal: (() => void) | null = null;
   /** Path below the link that it was handed to. */
   target = "";
@@ -243,7 +246,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   #retryLater(refusal: Outcome): void {
     const { core, retries } = this.#port;
     this.#delayMs = nextBackoffMs(this.content.retry, this.#delayMs, core.options.random());
-    this.#refusal = refusal;
+    this.refusal = refusal;
     retries.wait(this.#line, this, this.#delayMs);
   }
 
@@ -258,13 +261,32 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     return this.content.deadlineAtMs;
   }
 
+  get lacksRoom(): boolean {
+    return this.refusal !== null && this.#isToWait(this.refusal);
+  }
+
+  get kind(): string {
+    const { name, urgent, idempotent } = this.content;
+    return `${name} ${urgent} ${idempotent} ${hopsOf(this)} ${this.#hasPoolKey} ${this.#mayGoDirect}`;
+  }
+
+  /** A key leads to its own member, a nested call has its own credit, and a known id needs no room. */
+  get needsOwnAnswer(): boolean {
+    const { waitsForRoom, key } = this.content;
+    return !waitsForRoom || this.#hasPoolKey || hopsOf(this) > 0 || key !== null;
+  }
+
+  get #hasPoolKey(): boolean {
+    return this.content.meta?.[KEY_HEADER] !== undefined;
+  }
+
   /** Has waited for long enough. */
   goOn(): void {
     // What came of another call of the line may have made its caller give up.
     if (this.#isDone) return;
     const { core } = this.#port;
-    const refusal = this.#refusal ?? BEHIND_OTHERS;
-    this.#refusal = null;
+    const refusal = this.refusal ?? BEHIND_OTHERS;
+    this.refusal = null;
     // The rejection was counted when it came.
     if (core.isOver) return this.#finish(this.#mayHaveBegun ? withoutCertainty(refusal) : refusal);
     if (core.now() < this.deadlineAtMs) return this.#submit();
@@ -274,7 +296,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   #finish(outcome: Outcome): void {
     this.#isDone = true;
     this.#ownCalls.underWay--;
-    if (this.#refusal !== null) this.#port.retries.forget(this.#line, this);
+    if (this.refusal !== null) this.#port.retries.forget(this.#line, this);
     this.#forgetSignal?.();
     if (outcome.status === "completed") this.#complete(outcome);
     else this.#fail(outcome, outcome.status);
