@@ -1,4 +1,7 @@
-/** Vitest setup file: many tests provoke process warnings on purpose, so only a test that fails prints its warnings. */
+/**
+ * Vitest setup file: many tests provoke process warnings on purpose, so only a test that fails prints its warnings.
+ * An impossible transition of a call is never on purpose, and fails its test.
+ */
 import { beforeEach } from "vitest";
 
 const nodesPrinter = process.listeners("warning").find(({ name }) => name === "onWarning");
@@ -16,6 +19,10 @@ beforeEach(async ({ onTestFailed, onTestFinished }) => {
   const warnings: Error[] = [];
   const collect = (warning: Error): void => void warnings.push(warning);
   process.on("warning", collect);
-  onTestFinished(() => void process.off("warning", collect));
+  onTestFinished(() => {
+    process.off("warning", collect);
+    const impossible = warnings.find(({ message }) => message.startsWith("an impossible transition"));
+    if (impossible !== undefined) throw impossible;
+  });
   onTestFailed(() => warnings.forEach((warning) => console.warn(warning)));
 });

@@ -1,5 +1,7 @@
 /** One call under way over one link, and who waits for it. */
-import type { CommandState } from "../../../machines/node/command.js";
+import type { Exposure, OpenCall } from "../../../machines/node/call-fate.js";
+import { type CommandEventType, type CommandState, commandTable } from "../../../machines/node/command.js";
+import { surface } from "../../base/mishaps.js";
 import type { Origin } from "../protocol/messages.js";
 import { type Call, type CallSink, type Outcome, refused, uncompleted } from "./call.js";
 
@@ -50,17 +52,28 @@ export const EXPIRED = uncompleted("timedOut", "DEADLINE_EXCEEDED", "the deadlin
 export const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
 export const CANCELLED_UNSENT = refused("CANCELLED", "cancelled before it was sent");
 
-export class CallEntry {
+/** What nearly all transitions lead to. V8 finds what stands in the table under one name and another more slowly. */
+const SENT = commandTable.queued["command.sent"] as CommandState;
+const COMPLETED = commandTable.sent["command.completed"] as CommandState;
+
+const EVENT_BY_STATUS: Readonly<Record<Outcome["status"], CommandEventType>> = {
+  completed: "command.completed",
+  failed: "command.failed",
+  cancelled: "command.cancelled",
+  timedOut: "command.expired",
+  notStarted: "command.refused",
+  unknown: "command.lost",
+};
+
+export class CallEntry implements OpenCall {
   call: OutgoingCall;
+  /** Changed only by the transitions of `commandTable`. */
   state: CommandState = "queued";
-  /** It was sent to an executor that was lost since: no later refusal proves that it did not begin. */
-  mayHaveBegun = false;
-  /** It was sent in an earlier session to the executor that we have: an answer may be lost. */
-  wasSentBefore = false;
-  /** The latest executor was sent it, and has neither rejected it nor been stopped. If that executor is gone, it has crashed. */
-  isInHand = false;
+  exposure: Exposure = "none";
   /** Executors of this link that have crashed with it in hand. */
   crashes = 0;
+  /** One more than that while the latest executor has it, and has neither rejected it nor been stopped. */
+  #crashesIfLost = 0;
   /** Who waits for it, when the same key was given several times at the same time; null for whoever gave it first. */
   #callers: OutgoingCall[] | null = null;
 
@@ -74,6 +87,50 @@ export class CallEntry {
 
   get isShared(): boolean {
     return this.#callers !== null && this.#callers.length > 1;
+  }
+
+  get isIdempotent(): boolean {
+    return this.call.content.idempotent;
+  }
+
+  get isPooled(): boolean {
+    return this.call.isPooled === true;
+  }
+
+  /** An event that the state does not allow is a bug. It changes nothing, and emits a warning that fails any test. */
+  advance(event: CommandEventType): void {
+    const next = commandTable[this.state][event];
+    if (next === undefined) surface(new Error(`${event} of a call that is ${this.state}`), "an impossible transition");
+    else this.state = next;
+  }
+
+  markSent(): void {
+    if (this.state === "queued") this.state = SENT;
+    else this.advance("command.sent");
+    this.#crashesIfLost = this.crashes + 1;
+  }
+
+  /** The executor has not begun it, and will not. */
+  markReturned(): void {
+    this.advance("command.returned");
+    this.excuse();
+  }
+
+  markAnswered(status: Outcome["status"]): void {
+    // An answer can overtake the bookkeeping after a new session: it was sent all the same.
+    if (this.state === "queued" || this.state === "waiting") this.advance("command.sent");
+    if (this.state === "sent" && status === "completed") this.state = COMPLETED;
+    else this.advance(EVENT_BY_STATUS[status]);
+  }
+
+  /** The end of the latest executor is no crash with this call. */
+  excuse(): void {
+    this.#crashesIfLost = this.crashes;
+  }
+
+  /** The latest executor is gone. That counts once, and only if it had the call. */
+  countCrash(): void {
+    this.crashes = this.#crashesIfLost;
   }
 
   join(call: OutgoingCall): void {

@@ -77,14 +77,9 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 60,
     edits: [
       {
-        file: "src/tree/calls/call-table.ts",
-        find: "if (wasSent && !sameExecutor && !entry.call.content.idempotent)\n      return",
-        replace: "if (entry.state !== entry.state) return",
-      },
-      {
-        file: "src/tree/calls/call-table.ts",
-        find: 'if (call.content.idempotent && state !== "cancelling") {',
-        replace: 'if (state !== "cancelling") {',
+        file: "machines/node/call-fate.ts",
+        find: 'const goesOn = isIdempotent && state !== "cancelling";',
+        replace: 'const goesOn = state !== "cancelling";',
       },
     ],
   },
