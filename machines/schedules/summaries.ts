@@ -4,7 +4,10 @@ import { whyBlocked } from "./health.js";
 import type { ScheduleAnswer, ScheduleRequest, ScheduleSummary } from "./requests.js";
 import type { ScheduleTables, SpecRow } from "./tables.js";
 
+/** For a client of 0.9.0. */
 const PAGE_MAX = 50;
+/** Each page reads and sorts all names, so a long list needs long pages. */
+const LONG_PAGE_MAX = 2_000;
 
 export function summaryOf(tables: ScheduleTables, name: string): ScheduleSummary | null {
   const spec = tables.spec(name);
@@ -30,13 +33,14 @@ export function summaryOf(tables: ScheduleTables, name: string): ScheduleSummary
 /** Sorted by name, without the schedules that a later release has written. */
 export function listSchedules(
   tables: ScheduleTables,
-  { prefix, after, offset = 0, limit, only }: Extract<ScheduleRequest, { readonly type: "schedule.list" }>,
+  { prefix, after, offset = 0, limit, isLongPage, only }: Extract<ScheduleRequest, { readonly type: "schedule.list" }>,
 ): ScheduleAnswer {
   const names = tables
     .keys("specs")
     .filter((name) => name > after && name.startsWith(prefix) && !tables.isTooNew(name))
     .filter((name) => only === undefined || isCounted(tables, name, only));
-  const page = names.toSorted().slice(offset, offset + Math.min(limit, PAGE_MAX));
+  const pageMax = isLongPage === true ? LONG_PAGE_MAX : PAGE_MAX;
+  const page = names.toSorted().slice(offset, offset + Math.min(limit, pageMax));
   const schedules = page.flatMap((name) => summaryOf(tables, name) ?? []);
   const hasMore = names.length > offset + page.length;
   return { type: "schedule.listed", schedules, hasMore, ...(only && { total: names.length }) };

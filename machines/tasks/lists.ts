@@ -7,11 +7,12 @@ import { describeTask, describeWorker, explain, summaryOf } from "./explaining.j
 import { matching } from "./filters.js";
 import { awaitedLink } from "./links/outages.js";
 import { findObstacle } from "./obstacles.js";
-import { PAGE_BYTES_MAX, type PageWish, type RequestOf, type TaskAnswer } from "./requests.js";
+import { LONG_PAGE_FACTOR, PAGE_BYTES_MAX, type PageWish, type RequestOf, type TaskAnswer } from "./requests.js";
 
 export function listTasks(board: Board, request: RequestOf<"task.list" | "task.latest">): TaskAnswer {
   const ids = matching(board, request, request.type === "task.latest");
-  return { type: "task.listed", ...pageOf(ids, request, (id) => summaryOf(board, id)) };
+  const bytesMax = request.isLongPage === true ? LONG_PAGE_FACTOR * PAGE_BYTES_MAX : PAGE_BYTES_MAX;
+  return { type: "task.listed", ...pageOf(ids, request, (id) => summaryOf(board, id), bytesMax) };
 }
 
 export function listPaused(board: Board, request: PageWish): TaskAnswer {
@@ -104,11 +105,16 @@ export function listWorkers(board: Board, request: PageWish): TaskAnswer {
   return { type: "worker.listed", ...pageOf(board.workers.entries(), request, ([id]) => describeWorker(board, id)) };
 }
 
-function pageOf<Id, Item>(ids: Iterable<Id>, { offset, limit }: PageWish, describe: (id: Id) => Item | null) {
+function pageOf<Id, Item>(
+  ids: Iterable<Id>,
+  { offset, limit }: PageWish,
+  describe: (id: Id) => Item | null,
+  bytesMax = PAGE_BYTES_MAX,
+) {
   const items: Item[] = [];
   let [place, bytes] = [0, 0];
   for (const id of ids) {
-    if (items.length >= limit || bytes > PAGE_BYTES_MAX) return { items, hasMore: true };
+    if (items.length >= limit || bytes > bytesMax) return { items, hasMore: true };
     const item = (place += 1) > offset ? describe(id) : null;
     if (item === null) continue;
     items.push(item);

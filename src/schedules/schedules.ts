@@ -184,6 +184,7 @@ class SchedulesOfNode implements Schedules {
           after: all.at(-1)?.name ?? after,
           offset: all.length === 0 ? offset : 0,
           limit: limit - all.length,
+          isLongPage: true,
         } as const;
         const page = await ask<"schedule.listed">(this.#client, request, until);
         all.push(...page.schedules.map((schedule) => withTimes(schedule, nextTimes)));

@@ -1,6 +1,7 @@
 /** What one round trip to the root achieves: the size and order of a batch, and what its answer carries. */
 import { afterEach, expect, test, vi } from "vitest";
 import type { TaskRequest } from "../../machines/tasks/requests.js";
+import { ServiceClient } from "../../src/coordination/client/client.js";
 import { UsedLease } from "../../src/coordination/client/used-lease.js";
 import { Messenger } from "../../src/coordination/host/messenger.js";
 import { hosting, type RunningTask, tasks } from "../../src/services.js";
@@ -30,6 +31,19 @@ async function start({ hasBacklog = false, maxPayloadBytes = 1_048_576 } = {}) {
     Array.from({ length: count }, () => queue.create({ type: "job", input }));
   return { world, queue, createMany };
 }
+
+test.for([
+  { hasBacklog: false, maxPayloadBytes: 1_048_576 },
+  { hasBacklog: false, maxPayloadBytes: 65_536 },
+  { hasBacklog: true, maxPayloadBytes: 65_536 },
+])("a list of 1,000 tasks is one page, with %j", async (options) => {
+  const { world, queue, createMany } = await start(options);
+  const created = await world.settle(Promise.all(createMany(1_000)));
+  const ask = vi.spyOn(ServiceClient.prototype, "ask");
+  const listed = await world.settle(queue.list({ limit: 2_000 }));
+  expect(listed.map(({ id }) => id)).toEqual(created.map(({ id }) => id));
+  expect(ask).toHaveBeenCalledTimes(1);
+});
 
 test("a producer's workers keep running while thousands of its creations wait", async () => {
   const { world, queue, createMany } = await start();

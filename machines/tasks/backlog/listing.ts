@@ -5,7 +5,7 @@
 import type { Board } from "../board.js";
 import type { TaskSummary } from "../descriptions.js";
 import { summaryOf } from "../explaining.js";
-import type { Page, RequestOf, TaskAnswer } from "../requests.js";
+import { LONG_PAGE_FACTOR, type Page, type RequestOf, type TaskAnswer } from "../requests.js";
 import type { ListedRecord, ListRead, StoredRow } from "./contract.js";
 import { matchingLanes } from "./lanes.js";
 import { recordFilterOf } from "./loaded-records.js";
@@ -14,12 +14,13 @@ import { summaryOfRow } from "./views.js";
 const PAGE_ROWS_MAX = 200;
 
 export function listReadOf(board: Board, request: RequestOf<"task.list" | "task.latest">): ListRead {
+  const rowsMax = request.isLongPage === true ? LONG_PAGE_FACTOR * PAGE_ROWS_MAX : PAGE_ROWS_MAX;
   return {
     filter: recordFilterOf(board, request),
     lanes: matchingLanes(board, request).map(({ number }) => number),
     isNewestFirst: request.type === "task.latest",
     offset: request.offset,
-    limit: Math.min(request.limit, PAGE_ROWS_MAX),
+    limit: Math.min(request.limit, rowsMax),
   };
 }
 

@@ -76,7 +76,7 @@ export async function listTasks(
   const type = oneOf("order", order, ["oldest", "newest"]) === "oldest" ? "task.list" : "task.latest";
   const filter = toFilter(options);
   return await collect(board, { offset, limit }, within, (page, until) =>
-    board.ask<"task.listed">({ type, ...filter, ...page }, until),
+    board.ask<"task.listed">({ type, ...filter, ...page, isLongPage: true }, until),
   );
 }
 
