@@ -14,6 +14,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["fanout", async () => (await import("./fanout/fanout.js")).fanout],
   ["fleet", async () => (await import("./fleet/fleet.js")).fleet],
   ["gateway", async () => (await import("./gateway/gateway.js")).gateway],
+  ["growth", async () => (await import("./growth/growth.js")).growth],
   ["heartbeats", async () => (await import("./heartbeats/heartbeats.js")).heartbeats],
   ["live", async () => (await import("./live/live.js")).live],
   ["nodes", async () => (await import("./nodes/nodes.js")).nodes],
