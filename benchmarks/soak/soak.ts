@@ -41,6 +41,10 @@ const WORK = { concurrency: 256, queueMax: QUEUE_MAX };
 
 const REQUEST = "request()";
 
+/** A slice with a higher p50 has fallen behind its load, and has not caught up. */
+const P50_MAX_MS = 100;
+const SLOW_SLICES = `slices with a p50 above ${P50_MAX_MS} ms`;
+
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 const trend = (of: string): string => `${of}, last third of first`;
 const hostBound = (of: string, limit: number): Goal => ({ ...atMost(limit), floor: trend(`${REQUEST}, ${of}`) });
@@ -55,6 +59,7 @@ export const soak: Bench = {
     "lost commands": atMost(0),
     "refused commands": atMost(0),
     "commands run more than once": atMost(0),
+    [SLOW_SLICES]: atMost(0),
     [trend("heap of the caller")]: atMost(1.1),
     [trend("heap of the worker")]: atMost(1.1),
     [trend("p50")]: hostBound("p50", 1.1),
@@ -107,7 +112,12 @@ async function measureSoak(plan: Plan): Promise<readonly Reading[]> {
     tell(place === 0 ? "warming up" : `${place} of ${plan.sliceCount}`, slice);
     if (place > 0) slices.push(slice);
   }
-  return [{ case: "peak rate", unit: "1/s", value: peak }, ...toCounts(slices), ...toTrends(slices)];
+  return [
+    { case: "peak rate", unit: "1/s", value: peak },
+    ...toCounts(slices),
+    ...toSlowest(slices),
+    ...toTrends(slices),
+  ];
 }
 
 async function measureSlice(load: Load, worker: Program, options: LoadOptions): Promise<Omit<Slice, "request">> {
@@ -167,6 +177,14 @@ function toCounts(slices: readonly Slice[]): readonly Reading[] {
     { case: "lost commands", unit: "", value: sum(lostIn) },
     { case: "refused commands", unit: "", value: sum(({ shed }) => shed) },
     { case: "commands run more than once", unit: "", value: repeated },
+  ];
+}
+
+function toSlowest(slices: readonly Slice[]): readonly Reading[] {
+  const p50sMs = slices.map(({ p50Ms }) => p50Ms);
+  return [
+    { case: "highest p50 of any slice", unit: "ms", value: Math.max(...p50sMs) },
+    { case: SLOW_SLICES, unit: "", value: p50sMs.filter((p50Ms) => p50Ms > P50_MAX_MS).length },
   ];
 }
 
