@@ -205,7 +205,7 @@ class BareLink extends End {
   }
 }
 
-/** Asks all, again and again; returns the time for each answer, microseconds. */
+/** The parent: `ask` calls all children, and resolves when all have answered. */
 export class BareParent {
   readonly #transport: Transport;
   readonly #all: Outlet;
@@ -225,13 +225,7 @@ export class BareParent {
     listen(transport, namesOf(width, "*").up, (carried, subject) => this.#hear(frameOf(carried, "up"), subject));
   }
 
-  async costPerChild(isBroadcast: boolean, input: unknown, fanOuts: number): Promise<number> {
-    const startedAtMs = performance.now();
-    for (let n = 0; n < fanOuts; n++) await this.#ask(isBroadcast, input);
-    return ((performance.now() - startedAtMs) * 1_000) / (fanOuts * this.#links.size);
-  }
-
-  #ask(isBroadcast: boolean, payload: unknown): Promise<void> {
+  ask(isBroadcast: boolean, payload: unknown): Promise<void> {
     const input = encodePayload(payload, "input");
     const startedAtMs = nowMs();
     const times = { startedAtMs, deadlineAtMs: startedAtMs + 30_000 };

@@ -33,7 +33,7 @@ export function answerFloor(transport: Transport, width: number, places: readonl
   }
 }
 
-/** Asks all, again and again; returns the time for each answer, microseconds. */
+/** The parent: `ask` calls all children, and resolves when all have answered. */
 export class FloorAsker {
   readonly #transport: Transport;
   readonly #all: Outlet;
@@ -50,13 +50,7 @@ export class FloorAsker {
     listen(transport, subjectOf("up", width, ".*"), (carried) => this.#answered(carried));
   }
 
-  async costPerChild(isBroadcast: boolean, input: unknown, fanOuts: number): Promise<number> {
-    const startedAtMs = performance.now();
-    for (let n = 0; n < fanOuts; n++) await this.#ask(isBroadcast, input);
-    return ((performance.now() - startedAtMs) * 1_000) / (fanOuts * this.#each.length);
-  }
-
-  #ask(isBroadcast: boolean, payload: unknown): Promise<void> {
+  ask(isBroadcast: boolean, payload: unknown): Promise<void> {
     this.#left = this.#each.length;
     const input = encodePayload(payload, "input");
     const outlets = isBroadcast ? [this.#all] : this.#each;

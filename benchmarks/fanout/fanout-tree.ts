@@ -1,22 +1,30 @@
-/**
- * The process of the benchmark `fanout` that asks: has the parents of all widths, and in memory their children as well, and
- * measures as often as it is asked.
- */
+/** The parent's process of a `WideTree`. On the memory transport it has the children as well. */
 import { memoryTransport } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
-import { type Asked, startAsking, startChildren } from "./fanout-drive.js";
+import { startChildren, startParent } from "./fanout-drive.js";
+import type { ParentInput, Question, Rounds } from "./wide-tree.js";
 
-const { asked, widths, completions, servers } = programInput() as {
-  readonly asked: Asked;
-  readonly widths: readonly number[];
-  readonly completions: number;
-  /** Null for memory. */
-  readonly servers: string | null;
-};
+const { servers, ...shape } = programInput() as ParentInput;
 
 const transport = servers === null ? memoryTransport() : await connectNats({ servers, tree: "bench" });
-const asking = await startAsking(transport, asked, widths);
-if (servers === null) await startChildren(transport, asked, { widths, first: 0, of: 1 });
-answerParent((question) => asking.measure((question as { readonly isBroadcast: boolean }).isBroadcast, completions));
+const parent = await startParent(transport, shape);
+if (servers === null) await startChildren(transport, shape, { first: 0, of: 1 });
+answerParent((question) => answer(question as Question));
 reportToParent({ ready: true });
+
+async function answer(question: Question): Promise<object> {
+  if (question.kind === "rounds") return timeRounds(question);
+  if (question.kind === "ready") await parent.ready();
+  return process.cpuUsage();
+}
+
+async function timeRounds({ count, isBroadcast }: Rounds): Promise<readonly number[]> {
+  const durationsMs: number[] = [];
+  while (durationsMs.length < count) {
+    const startedAtMs = performance.now();
+    await parent.callAll(isBroadcast);
+    durationsMs.push(performance.now() - startedAtMs);
+  }
+  return durationsMs;
+}

@@ -1,12 +1,11 @@
-/** A process of the benchmark `fanout` over NATS: a part of the children of every width. */
+/** A process with a share of the children of a `WideTree` over NATS. It answers any question with its CPU time. */
 import { connectNats } from "fractal-tree/nats";
-import { programInput, reportToParent } from "../harness/child-process.js";
-import { type Asked, type Share, startChildren } from "./fanout-drive.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
+import { startChildren } from "./fanout-drive.js";
+import type { WorkerInput } from "./wide-tree.js";
 
-const { asked, servers, ...share } = programInput() as Share & {
-  readonly asked: Asked;
-  readonly servers: string;
-};
+const { servers, share, ...shape } = programInput() as WorkerInput;
 
-await startChildren(await connectNats({ servers, tree: "bench" }), asked, share);
+await startChildren(await connectNats({ servers, tree: "bench" }), shape, share);
+answerParent(() => process.cpuUsage());
 reportToParent({ ready: true });
