@@ -1,18 +1,24 @@
 /**
  * What it costs to know that everybody lives: frames that say nothing else, and CPU, beside heartbeats at a fixed interval
  * whose deaths are suspected as soon (99th percentile). Frames and deaths are those of a simulated parent with 20 children,
- * so that they are the same on any machine; CPU is that of a tree of 2,500 links in one process.
+ * so that they are the same on any machine; CPU is that of a tree of 2,500 links in one process, and that of an idle
+ * parent of 10,000 children over NATS.
  */
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram } from "../harness/child-process.js";
 import { FixedBeats } from "./heartbeats-fixed.js";
+import { measureIdleParent } from "./heartbeats-nats.js";
 import { World } from "./heartbeats-world.js";
 
 const OURS = "adaptive";
 /** How many intervals of silence a fixed rule takes for death. */
 const FIXED = { "fixed, no beat may be lost": 1, "fixed, one may": 2, "fixed, two may": 3 } as const;
 const BASELINE = "fixed, two may";
-const LINKS = { "quiet links": null, "busy links": 1_000 } as const;
+const QUIET = "simulated quiet links";
+const BUSY = "simulated busy links";
+const LINKS = { [QUIET]: null, [BUSY]: 1_000 } as const;
+const CPU_IN_ONE_PROCESS = "CPU for 10,000 quiet links in one process";
+const IDLE_PARENT = "idle parent of 10,000 children over NATS";
 /** A share of messages that is lost. */
 const DROP = 0.05;
 /** `heartbeat.maxMs`, which settled links have. */
@@ -22,6 +28,7 @@ const FULL_SIZE = {
   countedMinutes: 3,
   lossyMinutes: 60,
   cpuTree: { mids: 50, leavesPerMid: 49, calmingMs: 3_000, seconds: 6 },
+  idleParent: { children: 10_000, calmingMs: 10_000, seconds: 10 },
 };
 type Size = typeof FULL_SIZE;
 const SMOKE_SIZE: Size = {
@@ -29,6 +36,7 @@ const SMOKE_SIZE: Size = {
   countedMinutes: 1,
   lossyMinutes: 1,
   cpuTree: { mids: 2, leavesPerMid: 2, calmingMs: 0, seconds: 0.05 },
+  idleParent: { children: 4, calmingMs: 0, seconds: 0.05 },
 };
 
 export const heartbeats: Bench = {
@@ -39,12 +47,13 @@ export const heartbeats: Bench = {
   long: { runs: 5 },
   baseline: BASELINE,
   goals: {
-    [`${OURS}, busy links, signs of life`]: ratio(0.2),
-    [`${OURS}, quiet links, signs of life`]: ratio(1),
-    [`${OURS}, quiet links, CPU per 10,000`]: ratio(1),
+    [`${OURS}, ${BUSY}, heartbeats`]: ratio(0.2),
+    [`${OURS}, ${QUIET}, heartbeats`]: ratio(1),
+    [`${OURS}, ${CPU_IN_ONE_PROCESS}`]: ratio(1),
   },
   notes: [
-    "A sign of life is a frame that carries a heartbeat or a report and no work. On busy links each child is sent a command every second.",
+    "A link is a parent's connection with one child. A frame counts as a heartbeat if it carries a heartbeat or a report and no work. On busy links each child is sent a command every second.",
+    "In one process, frames are passed by reference, and the figure is scaled up from 2,500 links. Over NATS, the children live in two other processes with one connection each, and messages are counted at the server.",
     "A fixed rule that asks nobody must bear lost beats: where none may be lost, 5 % loss makes it suspect everyone again and again. The rule that bears two is the one that suspects about as rarely as ours, and is compared with.",
   ],
   stage,
@@ -66,7 +75,8 @@ async function stage({ length, operations }: BenchOptions, measure: Measure): Pr
   const fixed = Object.entries(FIXED).map(([variant, missed]): Subject => {
     return { variant, measure: () => measureFixed(detected, missed, variant === BASELINE ? size : null) };
   });
-  await measure([ours, ...fixed]);
+  const idleParent: Subject = { variant: IDLE_PARENT, measure: () => measureIdleParent(size.idleParent) };
+  await measure([ours, ...fixed, idleParent]);
 }
 
 async function measureOurs(detected: Detected, seed: number, size: Size): Promise<readonly Reading[]> {
@@ -91,7 +101,7 @@ async function measureFixed(detected: Detected, missed: number, cpuSize: Size | 
     readings.push(...toReadings(links, p99Ms, beats.signsPerMinute));
     readings.push({ case: `${links}, interval`, unit: "ms", value: beats.intervalMs });
   }
-  const quiet = beatsOf("quiet links");
+  const quiet = beatsOf(QUIET);
   readings.push(falseSuspicions(quiet.falseSuspicionsPerHour(DROP)));
   return cpuSize === null ? readings : [...readings, await measureCpu(Math.round(quiet.intervalMs), cpuSize)];
 }
@@ -105,12 +115,12 @@ async function settled(options: ConstructorParameters<typeof World>[0]): Promise
 function toReadings(links: string, p99Ms: number, signs: number): readonly Reading[] {
   return [
     { case: `${links}, death to suspicion, p99`, unit: "ms", value: p99Ms },
-    { case: `${links}, signs of life`, unit: "1/min per node", value: signs },
+    { case: `${links}, heartbeats`, unit: "1/min per node", value: signs },
   ];
 }
 
 function falseSuspicions(value: number): Reading {
-  return { case: `quiet links, false suspicions at ${DROP * 100} % loss`, unit: "1/child-hour", value };
+  return { case: `${QUIET}, false suspicions at ${DROP * 100} % loss`, unit: "1/child-hour", value };
 }
 
 async function measureCpu(intervalMs: number, { cpuTree }: Size): Promise<Reading> {
@@ -118,5 +128,5 @@ async function measureCpu(intervalMs: number, { cpuTree }: Size): Promise<Readin
   await using program = forkProgram(new URL("heartbeats-tree.ts", import.meta.url), input);
   const { links, cpuMs, tookMs } = (await program.message()) as { links: number; cpuMs: number; tookMs: number };
   const percent = (cpuMs / tookMs) * 100 * (10_000 / links);
-  return { case: "quiet links, CPU per 10,000", unit: "% of a core", value: percent };
+  return { case: CPU_IN_ONE_PROCESS, unit: "% of a core", value: percent };
 }
