@@ -206,13 +206,13 @@ class StateInPostgres implements PostgresState {
 
   /**
    * No table lists what was written since a poll: `ended_ms` is by the writer's clock, and a deleted run leaves no row. So
-   * the server checks each id, but reads no summary. The subquery keeps the planner from estimating each id.
+   * the server checks each id, but reads no summary. The index of unfinished runs can serve that check.
    */
   endingFilter(): EndingFilter {
-    const statement = `select to_json(id)::text as json from (select unnest($1::text[]) collate "C" as id
-      except select workflow_id from ${this.#s}.workflow_states
-        where workflow_id = any((select $1::text[])::text[]) and status not in ('completed', 'failed', 'cancelled')) ended`;
-    return { next: (awaited) => this.#database.rows<string>(statement, [[...awaited.elsewhere()]]) };
+    const statement = `select to_json(id)::text as json from unnest(string_to_array($1, E'\\n')) id
+      where not exists (select from ${this.#s}.workflow_states
+        where workflow_id = id and status not in ('completed', 'failed', 'cancelled'))`;
+    return { next: (awaited) => this.#database.rows<string>(statement, [[...awaited.elsewhere()].join("\n")]) };
   }
 
   /** The subquery keeps the planner from walking the primary key through all runs. */
