@@ -17,7 +17,7 @@ const session = createMachine({
 
 export const ACTORS: readonly Workload[] = [
   { label: "an event to one durable actor, by callers", size: 1_000, items: 30_000, start: oneActor },
-  { label: "an event to a durable actor, by actors with a timer", size: 1_000, items: 5_000, start: manyActors },
+  { label: "an event to a durable actor, by actors with a timer", size: 1_500, items: 5_000, start: manyActors },
   { label: "a broadcast's delivery, by members of the room", size: 1_000, items: 100_000, start: room },
 ];
 
@@ -29,6 +29,7 @@ async function oneActor(size: number): Promise<Load> {
   return closedLoops(app, size, () => doors.send("front", ADD, PATIENT));
 }
 
+/** Both sizes exceed `maxAwake`, so each event loads its actor. */
 async function manyActors(size: number): Promise<Load> {
   const kind = actorKind("session", session);
   const app = await startReplica({ actors: [kind] });
