@@ -1,7 +1,8 @@
-/** An urgent call costs the same behind a long queue as behind a short one. */
+/** An urgent or nested call costs the same behind a long queue as behind a short one. */
 import { expect, test, vi } from "vitest";
 import type { CallContent } from "../../../src/tree/calls/call-entry.js";
 import { CallTable } from "../../../src/tree/calls/call-table.js";
+import { HandlerQueue } from "../../../src/tree/node/handlers/handler-queue.js";
 import { forever, World } from "./kit.js";
 
 test("an urgent call takes its place in a link's queue without a look at the calls that wait", () => {
@@ -60,4 +61,21 @@ test("a handler's queue starts a waiting urgent call without a pass over the oth
     return now.mock.calls.length;
   }
   expect(await clockReads(500)).toBe(await clockReads(5));
+});
+
+test("nested calls find their queue without a pass over it for each", async () => {
+  const world = new World();
+  const shop = world.node({
+    path: "shop",
+    commands: {
+      hang: forever,
+      outer: (_: unknown, context) => Promise.all([1, 2, 3].map(() => context.call("shop", "hang"))),
+    },
+  });
+  await world.up(shop);
+  const passes = vi.spyOn(HandlerQueue.prototype, "values");
+  for (let count = 0; count < 256; count++) shop.call("shop", "outer").catch(() => {});
+  await world.run(1);
+  expect(passes).toHaveBeenCalledOnce();
+  passes.mockRestore();
 });

@@ -20,6 +20,7 @@ import type { NodeCore } from "../core/core.js";
 import { noteOverload } from "../core/overload.js";
 import { BlockedCalls } from "./blocked-calls.js";
 import { LateSuccesses, RAISE_CONCURRENCY } from "./late-successes.js";
+import { WaitingFanOuts } from "./nested-calls.js";
 import type { OperationLimit, Run } from "./operation-limit.js";
 import { OperationLimits } from "./operation-limits.js";
 
@@ -61,6 +62,8 @@ export class HandlerQueue<Entry extends QueuedCall> {
   #wereInTime: Set<string> | null = null;
   /** The waiting calls that are urgent. Made for the first of them. */
   #urgent: LinkedSet<Entry> | null = null;
+  /** Made when a sibling is first looked for, which happens only in the queues of nested calls. */
+  #fanOuts: WaitingFanOuts | null = null;
   #isPumping = false;
   /** Whether the waiting calls lack time in the event loop, and not slots. */
   #isYielding = false;
@@ -136,6 +139,13 @@ export class HandlerQueue<Entry extends QueuedCall> {
     return this.#waiting.values();
   }
 
+  /** Whether one of the waiting calls belongs to the same fan-out as this one. */
+  hasSibling(call: Call): boolean {
+    if (this.size === 0) return false;
+    this.#fanOuts ??= new WaitingFanOuts(this.values());
+    return this.#fanOuts.hasSibling(call);
+  }
+
   /** Returns the rejection of a new call for which there is no place. */
   overflow({ name, urgent }: Call): Outcome | null {
     if (this.size < this.#sizeMax + (urgent ? URGENT_CALLS_MAX : 0)) return null;
@@ -174,6 +184,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
   }
 
   #countWaiting({ call }: Entry, change: 1 | -1): void {
+    this.#fanOuts?.count(call, change);
     const limit = this.#limitOf(call);
     if (limit !== undefined) limit.waiting += change;
   }

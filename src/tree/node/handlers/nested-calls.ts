@@ -4,6 +4,7 @@
  */
 import { isRepeatedRejection } from "../core/overload.js";
 import type { Call } from "../../calls/call.js";
+import type { Origin } from "../../protocol/messages.js";
 import type { NodeCore } from "../core/core.js";
 
 interface AcceptedCall {
@@ -34,13 +35,29 @@ export function outerCallOf<Entry extends AcceptedCall>(
   return outer;
 }
 
-/** Whether one of the waiting calls belongs to the same fan-out as this one. */
-export function hasSibling({ origin }: Call, waiting: Iterable<AcceptedCall>): boolean {
-  if (origin === null || origin.hops === 0) return false;
-  for (const { call } of waiting) {
-    if (call.origin?.correlationId === origin.correlationId && call.origin.hops === origin.hops) return true;
+/** Counts the waiting calls of each fan-out, so that finding a call's sibling needs no pass over the queue. */
+export class WaitingFanOuts {
+  readonly #counts = new Map<string, number>();
+
+  constructor(waiting: Iterable<{ readonly call: Call }>) {
+    for (const { call } of waiting) this.count(call, 1);
   }
-  return false;
+
+  count({ origin }: Call, change: 1 | -1): void {
+    if (origin === null || origin.hops === 0) return;
+    const fanOut = fanOutOf(origin);
+    const count = (this.#counts.get(fanOut) ?? 0) + change;
+    if (count === 0) this.#counts.delete(fanOut);
+    else this.#counts.set(fanOut, count);
+  }
+
+  hasSibling({ origin }: Call): boolean {
+    return origin !== null && this.#counts.has(fanOutOf(origin));
+  }
+}
+
+function fanOutOf({ hops, correlationId }: Origin): string {
+  return `${hops} ${correlationId}`;
 }
 
 /** Call it when a nested call has timed out in the queue of a node whose `concurrency` the user has set. */
