@@ -26,7 +26,9 @@ afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
 
 describe("the server of the guide", () => {
   const guide = readFileSync(join(ROOT, "docs/operations/nats.md"), "utf8");
-  const [certificates = "", users = "", checks = ""] = guide.match(/(?<=```(?:sh|js)\n).*?(?=```)/gs) ?? [];
+  const [checks = ""] = guide.match(/(?<=```sh\n).*?(?=```)/s) ?? [];
+  const certificates = readFileSync(join(ROOT, "examples/nats-users/certificates.sh"), "utf8");
+  const users = readFileSync(join(ROOT, "examples/nats-users/users.mjs"), "utf8");
   const env = { ...process.env, ROOT_PASSWORD: "root-pw", ORDERS_PASSWORD: "orders-pw", CLI_PASSWORD: "cli-pw" };
   const shell = async (script: string) =>
     (await promisify(execFile)("bash", ["-ec", script], { cwd: folder, env })).stdout;

@@ -11,7 +11,7 @@ import { createMachine } from "xstate";
 import { TREE } from "../../examples/fleet/contract.js";
 import { loadRequired, save } from "../../examples/fleet/files.js";
 import { HeadOffice } from "../../examples/fleet/head-office.js";
-import { type Network, Passwords } from "../../examples/fleet/production/servers.js";
+import { Network, Passwords } from "../../examples/fleet/production/servers.js";
 import { startSite } from "../../examples/fleet/site.js";
 import { eventually } from "../support/eventually.js";
 import { findNatsServer } from "../support/find-nats-server.js";
@@ -206,4 +206,9 @@ test("only their owner can read the files with passwords", () => {
 
 test("a site's id cannot name a file outside the folder, or another site's subtree", () => {
   for (const id of ["../airport", "airport.left", "*"]) expect(() => configure(id)).toThrow("registry.json is damaged");
+});
+
+test("the sample network is valid", () => {
+  const sample = join(import.meta.dirname, "../../examples/fleet/production/network.json");
+  expect(loadRequired(sample, Network).hubs).toHaveLength(3);
 });

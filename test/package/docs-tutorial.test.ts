@@ -1,7 +1,7 @@
 /** Follows the tutorials as a reader would: saves their files, runs their commands and compares their output. */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
@@ -232,8 +232,8 @@ test("the testing guide's year passes", async () => {
 test("the checklist's server answers its Deployment's probes, has metrics and a dashboard, and stops", async () => {
   await using postgres = await startPostgres(await findPostgres());
   const blocks = blocksOf("operations/production.md");
-  const manifests = blocks.filter(({ language }) => language === "yaml").map(({ code }): unknown => parse(code));
-  const probes = JSON.stringify(manifests).match(/(?<="path":")[^"]+/g) ?? [];
+  const manifest: unknown = parse(readFileSync(join(ROOT, "examples/kubernetes.yaml"), "utf8"));
+  const probes = JSON.stringify(manifest).match(/(?<="path":")[^"]+/g) ?? [];
   expect(probes).toHaveLength(3);
   const [HOST, PORT, DASHBOARD_TOKEN] = ["127.0.0.1", String(await freePort()), "a-token-for-all-replicas-of-the-shop"];
   const env = { HOST, PORT, DASHBOARD_TOKEN, DATABASE_URL: postgres.connectionString };
@@ -248,7 +248,8 @@ test("the checklist's server answers its Deployment's probes, has metrics and a 
 
 test("the checklist's pool logs in with the current token", async () => {
   const { proxy, sql, endSessions } = await managedServer();
-  const folder = saveFiles(blocksOf("operations/production.md"));
+  const folder = saveFiles([]);
+  copyFileSync(join(ROOT, "examples/token-pool.ts"), join(folder, "pool.ts"));
   const main = `import { once } from "node:events";
     import { startApp } from "fractal-tree/app";
     import { pool } from "./pool.js";
