@@ -153,8 +153,8 @@ export type ScheduleRequest =
       readonly after: string;
       readonly offset?: number;
       readonly limit: number;
-      /** Allows a page that may exceed one message. A root of 0.9.0 ignores it. */
-      readonly isLongPage?: true;
+      /** The page may be so many times its usual size. A root of 0.9.0 ignores it. */
+      readonly pageFactor?: number;
       /** Lists those that `schedule.health` counts as such. A root before 0.3.0 ignores it, and answers without `total`. */
       readonly only?: "paused" | "blocked";
     }

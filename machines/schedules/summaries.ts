@@ -1,13 +1,13 @@
 /** What `get` and `list` show of schedules. */
+import { pageFactorOf } from "../state/page-factor.js";
 import { hasDispatcher, noDispatcher } from "./dispatchers.js";
 import { whyBlocked } from "./health.js";
 import type { ScheduleAnswer, ScheduleRequest, ScheduleSummary } from "./requests.js";
 import type { ScheduleTables, SpecRow } from "./tables.js";
 
-/** For a client of 0.9.0. */
 const PAGE_MAX = 50;
 /** Each page reads and sorts all names, so a long list needs long pages. */
-const LONG_PAGE_MAX = 2_000;
+const PAGE_FACTOR_MAX = 40;
 
 export function summaryOf(tables: ScheduleTables, name: string): ScheduleSummary | null {
   const spec = tables.spec(name);
@@ -33,13 +33,14 @@ export function summaryOf(tables: ScheduleTables, name: string): ScheduleSummary
 /** Sorted by name, without the schedules that a later release has written. */
 export function listSchedules(
   tables: ScheduleTables,
-  { prefix, after, offset = 0, limit, isLongPage, only }: Extract<ScheduleRequest, { readonly type: "schedule.list" }>,
+  request: Extract<ScheduleRequest, { readonly type: "schedule.list" }>,
 ): ScheduleAnswer {
+  const { prefix, after, offset = 0, limit, only } = request;
   const names = tables
     .keys("specs")
     .filter((name) => name > after && name.startsWith(prefix) && !tables.isTooNew(name))
     .filter((name) => only === undefined || isCounted(tables, name, only));
-  const pageMax = isLongPage === true ? LONG_PAGE_MAX : PAGE_MAX;
+  const pageMax = PAGE_MAX * pageFactorOf(request, PAGE_FACTOR_MAX);
   const page = names.toSorted().slice(offset, offset + Math.min(limit, pageMax));
   const schedules = page.flatMap((name) => summaryOf(tables, name) ?? []);
   const hasMore = names.length > offset + page.length;

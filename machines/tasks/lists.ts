@@ -1,4 +1,5 @@
 /** Tasks, queues, blockers and workers, a page at a time. */
+import { pageFactorOf } from "../state/page-factor.js";
 import { bytesOfData } from "../state/plain-data.js";
 import { groupOf } from "./backlog/window.js";
 import type { Board } from "./board.js";
@@ -11,7 +12,7 @@ import { LONG_PAGE_FACTOR, PAGE_BYTES_MAX, type PageWish, type RequestOf, type T
 
 export function listTasks(board: Board, request: RequestOf<"task.list" | "task.latest">): TaskAnswer {
   const ids = matching(board, request, request.type === "task.latest");
-  const bytesMax = request.isLongPage === true ? LONG_PAGE_FACTOR * PAGE_BYTES_MAX : PAGE_BYTES_MAX;
+  const bytesMax = PAGE_BYTES_MAX * pageFactorOf(request, LONG_PAGE_FACTOR);
   return { type: "task.listed", ...pageOf(ids, request, (id) => summaryOf(board, id), bytesMax) };
 }
 

@@ -8,6 +8,7 @@ import type { Endpoint } from "../tree/node/node.js";
 import { known, positiveInteger, record, withMethods } from "../base/option-checks.js";
 import { timetable } from "./timetable/timetable.js";
 import { type ServiceClient, WAIT_OPTIONS } from "../coordination/client/client.js";
+import { PagePacer } from "../coordination/client/page-pacer.js";
 import { perHost, type ServiceOptions } from "../coordination/client/per-host.js";
 import { prefixOf } from "../coordination/client/request-checks.js";
 import { Dispatcher } from "./dispatcher.js";
@@ -88,6 +89,8 @@ export interface Schedules {
 export type Declaration = Extract<ScheduleRequest, { readonly type: "schedule.declare" | "schedule.submit" }>;
 
 const NEXT_TIMES = 3;
+/** Roughly what a page of 50 schedules takes. */
+const USUAL_PAGE_BYTES = 16_384;
 const NEXT_TIMES_MAX = 100;
 
 const serviceOf = perHost((client) => new SchedulesOfNode(client));
@@ -177,6 +180,7 @@ class SchedulesOfNode implements Schedules {
     checkNextTimes(nextTimes);
     return this.#within(wait, async (until) => {
       const all: Schedule[] = [];
+      const pacer = new PagePacer(this.#client.node, USUAL_PAGE_BYTES);
       for (let hasMore = true; hasMore && all.length < limit;) {
         const request = {
           type: "schedule.list",
@@ -184,9 +188,8 @@ class SchedulesOfNode implements Schedules {
           after: all.at(-1)?.name ?? after,
           offset: all.length === 0 ? offset : 0,
           limit: limit - all.length,
-          isLongPage: true,
         } as const;
-        const page = await ask<"schedule.listed">(this.#client, request, until);
+        const page = await pacer.read((size) => ask<"schedule.listed">(this.#client, { ...request, ...size }, until));
         all.push(...page.schedules.map((schedule) => withTimes(schedule, nextTimes)));
         hasMore = page.hasMore;
       }

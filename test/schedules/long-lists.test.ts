@@ -10,7 +10,7 @@ function namesOf(count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `s${String(index).padStart(4, "0")}`);
 }
 
-test("a list of 2,050 schedules takes two pages, and has each schedule once", async () => {
+test("a list of 2,050 schedules takes pages that double, and has each schedule once", async () => {
   const { world, timetable } = await scheduledTree();
   const names = namesOf(2_050);
   const declare = (name: string) => timetable.declare(name, { ...TIMING, ...targetOf("task") });
@@ -19,7 +19,7 @@ test("a list of 2,050 schedules takes two pages, and has each schedule once", as
   onTestFinished(() => ask.mockRestore());
   const listed = await world.settle(timetable.list({ offset: 10, limit: 3_000 }));
   expect(listed.map(({ name }) => name)).toEqual(names.slice(10));
-  expect(ask).toHaveBeenCalledTimes(2);
+  expect(ask).toHaveBeenCalledTimes(6);
 });
 
 test("a client of 0.9.0 still gets pages of 50", () => {

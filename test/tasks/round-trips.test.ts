@@ -32,17 +32,22 @@ async function start({ hasBacklog = false, maxPayloadBytes = 1_048_576 } = {}) {
   return { world, queue, createMany };
 }
 
-test.for([
-  { hasBacklog: false, maxPayloadBytes: 1_048_576 },
-  { hasBacklog: false, maxPayloadBytes: 65_536 },
-  { hasBacklog: true, maxPayloadBytes: 65_536 },
-])("a list of 1,000 tasks is one page, with %j", async (options) => {
+/** The `pageFactor` of each page of a list of 3,000 tasks. */
+async function pageFactors(options: Parameters<typeof start>[0]): Promise<readonly number[]> {
   const { world, queue, createMany } = await start(options);
-  const created = await world.settle(Promise.all(createMany(1_000)));
+  const created = await world.settle(Promise.all(createMany(3_000)));
   const ask = vi.spyOn(ServiceClient.prototype, "ask");
-  const listed = await world.settle(queue.list({ limit: 2_000 }));
+  const listed = await world.settle(queue.list({ limit: 4_000 }));
   expect(listed.map(({ id }) => id)).toEqual(created.map(({ id }) => id));
-  expect(ask).toHaveBeenCalledTimes(1);
+  return ask.mock.calls.map((args) => Number(/"pageFactor":(\d+)/.exec(JSON.stringify(args))?.[1] ?? 1));
+}
+
+test.for([{ hasBacklog: false }, { hasBacklog: true }])("the pages of a long list double, with %j", async (options) => {
+  expect((await pageFactors(options)).slice(0, 3)).toEqual([1, 2, 4]);
+});
+
+test("the pages of a long list stay within a small message", async () => {
+  expect(new Set(await pageFactors({ maxPayloadBytes: 65_536 }))).toEqual(new Set([1]));
 });
 
 test("a producer's workers keep running while thousands of its creations wait", async () => {

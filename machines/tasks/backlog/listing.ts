@@ -2,6 +2,7 @@
  * Lists tasks from the tables. The feeder first writes the record of each task in memory, so one statement sees every
  * task once, in one order, wherever it is.
  */
+import { pageFactorOf } from "../../state/page-factor.js";
 import type { Board } from "../board.js";
 import type { TaskSummary } from "../descriptions.js";
 import { summaryOf } from "../explaining.js";
@@ -14,7 +15,7 @@ import { summaryOfRow } from "./views.js";
 const PAGE_ROWS_MAX = 200;
 
 export function listReadOf(board: Board, request: RequestOf<"task.list" | "task.latest">): ListRead {
-  const rowsMax = request.isLongPage === true ? LONG_PAGE_FACTOR * PAGE_ROWS_MAX : PAGE_ROWS_MAX;
+  const rowsMax = PAGE_ROWS_MAX * pageFactorOf(request, LONG_PAGE_FACTOR);
   return {
     filter: recordFilterOf(board, request),
     lanes: matchingLanes(board, request).map(({ number }) => number),

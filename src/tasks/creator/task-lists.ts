@@ -1,9 +1,10 @@
 /** Lists, read a page at a time, and the selections and options of bulk calls. */
 import type { TaskQueue, TaskSummary } from "../../../machines/tasks/descriptions.js";
-import type { Page, PageWish, TaskFilter } from "../../../machines/tasks/requests.js";
+import { type Page, PAGE_BYTES_MAX, type PageWish, type TaskFilter } from "../../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import { flag, nonNegativeInteger, oneOf, positiveInteger } from "../../base/option-checks.js";
 import type { HostWaitOptions } from "../../coordination/client/client.js";
+import { PagePacer } from "../../coordination/client/page-pacer.js";
 import type { RemoteBoard } from "../client/task-board.js";
 import { type DeclaredTask, typeOf } from "../task-definition.js";
 import { taskName } from "../task-names.js";
@@ -75,8 +76,9 @@ export async function listTasks(
   const { order = "oldest", offset = 0, limit = 100 } = options;
   const type = oneOf("order", order, ["oldest", "newest"]) === "oldest" ? "task.list" : "task.latest";
   const filter = toFilter(options);
+  const pacer = new PagePacer(board.node, PAGE_BYTES_MAX);
   return await collect(board, { offset, limit }, within, (page, until) =>
-    board.ask<"task.listed">({ type, ...filter, ...page, isLongPage: true }, until),
+    pacer.read((size) => board.ask<"task.listed">({ type, ...filter, ...page, ...size }, until)),
   );
 }
 
