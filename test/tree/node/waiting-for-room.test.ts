@@ -1,7 +1,7 @@
 /** Long lines of calls with `onOverload: "wait"`: what they cost, and which calls may pass them. */
 import { afterEach, expect, test, vi } from "vitest";
 import { sleep } from "../../../src/base/async/sleep.js";
-import type { CommandOptions } from "../../../src/index.js";
+import type { CommandOptions, HandlerContext } from "../../../src/index.js";
 import { CallTable } from "../../../src/tree/calls/call-table.js";
 import { Stage } from "../pools/kit.js";
 import { forever, World } from "./kit.js";
@@ -138,4 +138,24 @@ test("a nested call passes the calls that wait for its outer call", async () => 
   await world.up(shop, eu);
   const calls = range(400).map(() => shop.call("shop.eu", "go", true, WAIT));
   expect(await world.settle(Promise.all(calls), 20_000)).toEqual(range(400).map(() => "inner"));
+});
+
+test("nested calls do not wait behind a call of another chain, for which their outer calls leave no room", async () => {
+  const world = new World();
+  const back = async (count: number, { call }: HandlerContext): Promise<void> => {
+    await sleep(world.clock, count === 1 ? 100 : 500);
+    await Promise.all(range(count).map(() => call("shop.eu", "go", null, WAIT)));
+  };
+  const go = (count: number | null, { call }: HandlerContext): unknown =>
+    count === null ? "inner" : call("shop", "back", count, { timeoutMs: 600_000 });
+  const shop = world.node({
+    path: "shop",
+    children: [{ id: "eu" }, { id: "us" }],
+    linkQueueMax: 2,
+    commands: { back },
+  });
+  await world.up(shop, ...["eu", "us"].map((id) => world.node({ path: `shop.${id}`, queueMax: 64, commands: { go } })));
+  const calls = range(400).map(() => shop.call("shop.eu", "go", 10, WAIT));
+  calls.push(shop.call("shop.us", "go", 1, WAIT));
+  expect(await world.settle(Promise.all(calls), 60_000)).toHaveLength(401);
 });

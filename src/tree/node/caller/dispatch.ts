@@ -265,9 +265,11 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     return this.refusal !== null && this.#isToWait(this.refusal);
   }
 
+  /** The room for a nested call depends on its chain. */
   get kind(): string {
-    const { name, urgent, idempotent } = this.content;
-    return `${name} ${urgent} ${idempotent} ${hopsOf(this)} ${this.#hasPoolKey} ${this.#mayGoDirect}`;
+    const { name, urgent, idempotent, origin } = this.content;
+    const chain = hopsOf(this) === 0 ? "" : `${hopsOf(this)} ${origin?.correlationId}`;
+    return `${name} ${urgent} ${idempotent} ${this.#hasPoolKey} ${this.#mayGoDirect} ${chain}`;
   }
 
   /** A key leads to its own member, a nested call has its own credit, and a known id needs no room. */
