@@ -4,6 +4,7 @@ import { Acknowledger } from "../../../src/tree/session/acknowledger.js";
 import { Channel, type ChannelPort } from "../../../src/tree/session/channel.js";
 import { type FrameLetter, frameApart } from "../../../src/tree/session/frame-letter.js";
 import { decodeFrame, encodeFrame } from "../../../src/tree/protocol/codec.js";
+import type { Message } from "../../../src/tree/protocol/messages.js";
 import { SimulatedClock } from "../../../src/testing/world/simulated-clock.js";
 
 interface Written {
@@ -123,3 +124,26 @@ test("a peer that acknowledges none of too many messages loses its session, but 
   await sendFor(15);
   expect(overruns).toBe(1);
 });
+
+test.for([
+  [5_000, 0],
+  [7_000, 1],
+])(
+  "a full session whose credit has shrunk from 5,000 gets %i calls, and ends %i times",
+  async ([calls = 0, expected]) => {
+    const clock = new SimulatedClock();
+    let credit = 5_000;
+    let overruns = 0;
+    const { channel } = parentEnd("s", clock, { unackedMax: 2, credit: () => credit, overrun: () => void overruns++ });
+    for (const told of [5_000, 0]) {
+      credit = told;
+      channel.sendAlone({ kind: "heartbeat.ack", seq: 0 });
+    }
+    const request = { kind: "status.request", seq: 0 } as Message;
+    const messages = Array.from({ length: calls }, () => request);
+    channel.receive({ version: 1, session: "s", ack: 0, broadcastAck: 0, credit: 0, messages });
+    for (let sent = 0; sent < 5; sent++) channel.send({ kind: "command.cancel", seq: 0, commandId: "id" });
+    await clock.advance(1);
+    expect(overruns).toBe(expected);
+  },
+);
