@@ -23,7 +23,7 @@ const OPTIONAL: Readonly<Record<string, readonly unknown[]>> = {
   "2.0": NO_ORIGIN,
   "2.2": NO_DETAILS,
   "3.0": [0],
-  "4.3": [false, 0],
+  "4.3": [false, 0, 0],
   "5.0": [0],
   "7.0": [0, 0, "", "", 0, "", 0],
   "7.2": [new Uint8Array()],

@@ -70,6 +70,22 @@ describe("what was lost is repeated after 200 ms", () => {
   });
 });
 
+test("frequent broadcasts delay a child's lost message only by the slack", async () => {
+  const { world, hub, children } = await wideTree({ count: COUNT });
+  const [child] = children;
+  let isReported = false;
+  hub.on("child.reported", () => (isReported = true));
+  world.network.cut(["host0"], ["hub"]);
+  child?.report("sold");
+  await world.run(20);
+  world.network.heal();
+  for (let version = 0; version < 3; version++) {
+    hub.synchronize({ version });
+    await world.run(100);
+  }
+  expect(isReported).toBe(true);
+});
+
 test("links with much jitter make no backlog", async () => {
   const { world, children, written } = await wideTree({ count: COUNT });
   world.network.setFaults({ minDelayMs: 20, maxDelayMs: 150 });

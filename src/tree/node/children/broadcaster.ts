@@ -97,7 +97,7 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
   }
 
   askToHold(holdMs: number): void {
-    this.publish(holdOf(holdMs));
+    this.publish({ kind: "heartbeat.acks", seq: 0, acks: [], holdMs });
   }
 
   /** What is owed to this child is due at this time, unless something else tells it. */
@@ -164,7 +164,7 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
   #write(message: Message, ttlMs: number): void {
     this.lastSentMs = this.#core.now();
     const own = this.#acknowledger === null ? [message] : this.#withAcks(message, this.#acknowledger);
-    const messages = message.seq === 0 || isLeadingPart(message) ? own : this.#withHold(own);
+    const messages = message.seq === 0 || isLeadingPart(message) ? own : this.#withSlack(own);
     this.#core.tap?.carried(this.#core.path, allBelow(this.#port.path), messages);
     this.#core.publish(this.#outlet, broadcastFrame(messages, this.session, this.#core.options.clock), ttlMs);
   }
@@ -176,11 +176,11 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
     return [...acknowledger.takeAlong(roomBytes), message];
   }
 
-  #withHold(messages: readonly Message[]): readonly Message[] {
+  #withSlack(messages: readonly Message[]): readonly Message[] {
     if (this.holds.slackMs === 0) return messages;
-    const bytes = messages.reduce((sum, message) => sum + estimateBytes(message), estimateBytes(holdOf(0)));
+    const bytes = messages.reduce((sum, message) => sum + estimateBytes(message), estimateBytes(slackOf(0)));
     if (FRAME_OVERHEAD_BYTES + bytes > this.maxPayloadBytes) return messages;
-    return [holdOf(this.holds.holdForBroadcast()), ...messages];
+    return [slackOf(this.holds.slackForBroadcast()), ...messages];
   }
 
   /** Looks after each child that is behind. */
@@ -234,6 +234,6 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
   }
 }
 
-function holdOf(holdMs: number): Message {
-  return { kind: "heartbeat.acks", seq: 0, acks: [], holdMs };
+function slackOf(slackMs: number): Message {
+  return { kind: "heartbeat.acks", seq: 0, acks: [], slackMs };
 }

@@ -7,7 +7,7 @@
  * The _slack_ is the time that the parent may need to read one frame of each child.
  *
  * RH1. During a backlog the parent postpones its own repeats, and asks its children to hold theirs.
- * RH2. A broadcast asks the children to hold their repeats for the slack, because they will all answer it.
+ * RH2. A broadcast tells the children the slack, because they will all answer it. See `RepeatDelay` for their side.
  * RH3. Otherwise nothing waits longer than among few children. Silence is judged without any hold.
  */
 import { type Clock, NEVER_MS } from "../../../base/time/clock.js";
@@ -54,11 +54,11 @@ export class RepeatHolds {
     return Math.min(dueAtMs + holdMaxMs(this.#port.deadMs), Math.max(dueAtMs, this.#backlogUntilMs));
   }
 
-  /** Returns the hold that a broadcast is to carry, or 0 (RH2). */
-  holdForBroadcast(): number {
+  /** Returns the slack that a broadcast is to carry (RH2). While that lasts, the answers need no hold. */
+  slackForBroadcast(): number {
     const { slackMs } = this;
-    if (slackMs === 0) return 0;
-    return this.#noteAsked(RETRANSMIT_MIN_MS + slackMs);
+    this.#noteAsked(RETRANSMIT_MIN_MS + slackMs);
+    return slackMs;
   }
 
   /** Call it for each frame of a child in another thread. */
@@ -81,11 +81,12 @@ export class RepeatHolds {
   #renewHold(lateMs: number, nowMs: number): void {
     if (this.#askedUntilMs - nowMs > RETRANSMIT_MIN_MS / 2) return;
     const holdMs = Math.min(holdMaxMs(this.#port.deadMs), RETRANSMIT_MIN_MS + 2 * Math.ceil(lateMs));
-    if (holdMs > RETRANSMIT_MIN_MS) this.#port.askToHold(this.#noteAsked(holdMs));
+    if (holdMs <= RETRANSMIT_MIN_MS) return;
+    this.#noteAsked(holdMs);
+    this.#port.askToHold(holdMs);
   }
 
-  #noteAsked(holdMs: number): number {
+  #noteAsked(holdMs: number): void {
     this.#askedUntilMs = Math.max(this.#askedUntilMs, Math.floor(this.#port.clock.now()) + holdMs);
-    return holdMs;
   }
 }
