@@ -19,7 +19,17 @@ interface Pair {
 }
 
 /** The same in every message of a scenario, or told by the columns before it. */
-const UNTOLD = new Set(["kind", "seq", "treeId", "version", "versionMin", "versionMax", "localHealth", "initBudgetMs"]);
+const UNTOLD = new Set([
+  "kind",
+  "seq",
+  "treeId",
+  "connection",
+  "version",
+  "versionMin",
+  "versionMax",
+  "localHealth",
+  "initBudgetMs",
+]);
 
 /** Only signs of life: told where a scenario is about them. */
 const SIGNS = new Set(["heartbeat.beat", "heartbeat.ack", "heartbeat.acks", "ack.frame", "status.report"]);

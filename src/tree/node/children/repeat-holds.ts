@@ -45,7 +45,7 @@ export class RepeatHolds {
   /** 0 unless the parent is wide. */
   get slackMs(): number {
     const { distantCount, deadMs } = this.#port;
-    if (!isWide(distantCount)) return 0;
+    if (!isWide(distantCount)) return 0; // RH3
     return Math.min(holdMaxMs(deadMs), SLACK_STEP_MS * Math.ceil(distantCount / NARROW_MAX - 1));
   }
 
