@@ -81,7 +81,8 @@ export class ReleasedPrograms {
       rootDir: ".",
       outDir: this.compiled,
     };
-    const config = { extends: join(ROOT, "tsconfig.json"), compilerOptions, include: ["."], exclude: [] };
+    const exclude = ["examples/nestjs", "examples/nextjs"]; // Their frameworks are not installed here.
+    const config = { extends: join(ROOT, "tsconfig.json"), compilerOptions, include: ["."], exclude };
     writeFileSync(join(this.#sources, "tsconfig.json"), JSON.stringify(config));
     return run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc"), "--pretty", "false"], {
       cwd: this.#sources,

@@ -1,7 +1,7 @@
-/** The loops of the guide to elections run as printed, through a lost term and a stop. */
+/** The loops of the guide to elections and of examples/leader.ts run through a lost term and a stop. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, inject, it, onTestFinished } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
@@ -10,7 +10,7 @@ import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 const elections = sectionOf("guides/from-parts.md", "Leader election");
-const [amongNodes = "", amongProcesses = ""] = codeBlocksIn(elections).map(({ code }) => code);
+const [amongNodes = ""] = codeBlocksIn(elections).map(({ code }) => code);
 
 /** The values that the first loop declares. */
 const declared = (storage: string): string => `
@@ -61,7 +61,8 @@ it("the loop among nodes leads again after it has lost its database, and ends at
 
 it("the loop among processes leads again after it was frozen and replaced, and ends at SIGTERM", async () => {
   await using server = await startNatsServer({ jetstream: true });
-  const code = amongProcesses.replace(/nats:\/\/[^"]+/, server.url);
+  const leader = readFileSync(join(inject("programs"), "examples/leader.js"), "utf8");
+  const code = leader.replace('process.env["NATS_URL"]', JSON.stringify(server.url));
   const first = start("among-processes", code);
   await first.prints(/leads with token/);
   first.child.kill("SIGSTOP");

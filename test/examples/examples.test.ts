@@ -1,10 +1,11 @@
 /** Every example does what it says at its top, as a process of its own. */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { afterEach, describe, expect, inject, it } from "vitest";
 import { findNatsServer } from "../support/find-nats-server.js";
 import { unexpectedStderr } from "../support/failure-warnings.js";
@@ -49,10 +50,10 @@ function start(name: string, env: NodeJS.ProcessEnv = {}) {
   return startProgram([join(inject("programs"), `examples/${name}.js`)], env);
 }
 
-function startProgram(args: readonly string[], env: NodeJS.ProcessEnv) {
+function startProgram(args: readonly string[], env: NodeJS.ProcessEnv, cwd = ROOT) {
   const { NATS_URL: _url, FORCE_COLOR: _color, ...inherited } = process.env;
   const child = spawn(process.execPath, args, {
-    cwd: ROOT,
+    cwd,
     env: { ...inherited, ...env },
     stdio: ["ignore", "pipe", "pipe"],
   });
@@ -169,6 +170,55 @@ describe("a task", () => {
     expect(await run("tasks")).toMatch(
       /^no worker for review has rust.*\n#123 is approved, built by rustc\n.*\nblocker.resolved by team.admin\n$/,
     );
+  });
+});
+
+describe("batches", () => {
+  it("index every item, and give one that fails a task of its own", async () => {
+    expect(await run("batches/main")).toBe("25 items in 3 batches; 1 needed a task of its own\n");
+  });
+});
+
+describe("a machine outside the tree", () => {
+  it("follows its node", async () => {
+    expect(await run("follow-node/checkout")).toBe("open\nclosed\n");
+  });
+});
+
+describe("a node's machine", () => {
+  it("emits an event to a listener in its process", async () => {
+    expect(await run("emit/door")).toBe("3\n");
+  });
+});
+
+describe("the hub's configuration", () => {
+  it("is valid for nats-server", async () => {
+    const cwd = await folderWith({});
+    const program = join(inject("programs"), "examples/hub/configure.js");
+    await outputOf(startProgram([program], { HQ_PASSWORD: "office", S17_PASSWORD: "site" }, cwd));
+    const { stderr } = await promisify(execFile)(await findNatsServer(), ["-t", "-c", "hub.conf"], { cwd });
+    expect(stderr).toContain("is valid");
+  });
+});
+
+describe("the long import", () => {
+  it("continues after its last checkpoint when it is killed", async () => {
+    await using postgres = await startPostgres(await findPostgres());
+    const cwd = await folderWith({ "codes.txt": Array.from({ length: 15_000 }, (_, code) => code).join("\n") });
+    const program = join(inject("programs"), "examples/long-import/import.js");
+    const env = { DATABASE_URL: postgres.connectionString };
+    const killInSecondBatch = `data:text/javascript,console.log = (line) => line === "imported 10000" && process.kill(process.pid, "SIGKILL")`;
+
+    const killed = startProgram(["--import", killInSecondBatch, program], env, cwd);
+    await once(killed, "exit");
+    const output = await text(startProgram([program], env, cwd).stdout);
+    expect(output).toBe("imported 10000\nimported 15000\ndone: 15000\n");
+  });
+});
+
+describe("the saga", () => {
+  it("ships an approved order, and refunds a rejected one", async () => {
+    expect(await run("saga/main")).toBe("parcel to Oslo\nrefund pay-900\n{ retry: false }\n");
   });
 });
 

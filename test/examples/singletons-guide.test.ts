@@ -1,19 +1,18 @@
-/** The feed consumer of the guide to singletons runs as printed, while a replica is frozen for longer than its lease. */
+/** The feed consumer of the guide to singletons keeps its promise while a replica is frozen beyond its lease. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { Client } from "pg";
 import { expect, inject, it, onTestFinished } from "vitest";
-import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { startApp } from "../../src/app.js";
-import { sectionOf } from "../support/manual.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
-const section = sectionOf("guides/singletons.md", "Consume a feed");
-const [migration = "", program = ""] = codeBlocksIn(section).map(({ code }) => code);
+const EXAMPLE = join(import.meta.dirname, "../../examples/feed-consumer");
+const migration = readFileSync(join(EXAMPLE, "cursors.sql"), "utf8");
+const program = readFileSync(join(EXAMPLE, "main.ts"), "utf8");
 const PATIENT = { timeout: 90_000 };
 
 /** Freezes the process before this statement of the transaction that stores the order `late`, and reports its outcome. */
@@ -36,6 +35,7 @@ pg.Client.prototype.query = function (text, ...rest) {
   return query.call(this, text, ...rest);
 };
 import { writeSync } from "node:fs";
+import pg from "pg";
 `;
 
 /** Only the first reader of the second page gets the order `late`, so a write of the frozen replica would show. */

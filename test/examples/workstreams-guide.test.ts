@@ -1,4 +1,4 @@
-/** The worktree program of the guide to workstreams runs as printed, and each of the guide's remedies works. */
+/** examples/worktrees runs as its README says, and each remedy of the guide to workstreams works. */
 import { execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -9,15 +9,14 @@ import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { startApp } from "../../src/app.js";
 import { runProgram } from "../../src/index.js";
 import { type GroupOptions, workstreams } from "../../src/services.js";
-import { sectionOf } from "../support/manual.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { requiredProgram } from "../support/required-programs.js";
 import { failureOf, folderWith, type Handlers, streamsOf } from "../workstreams/kit.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 const PATIENT = { timeout: 120_000 };
-const section = sectionOf("guides/workstreams.md", "Run agents in git worktrees");
-const [program = "", commands = ""] = codeBlocksIn(section).map(({ code }) => code);
+const commands = codeBlocksIn(readFileSync(join(ROOT, "examples/worktrees/README.md"), "utf8"))[0]?.code ?? "";
+const program = readFileSync(join(ROOT, "examples/worktrees/swarm.ts"), "utf8");
 
 /** Commits the folder's files to a new repository, and returns a function that runs git there. */
 async function commitAll(cwd: string): Promise<(...args: string[]) => string> {
@@ -55,7 +54,7 @@ describe("the program for git worktrees", PATIENT, () => {
   /** Both streams change the line before either lands. */
   const editLine = (other: string): string => `until [ -d ../${other} ]; do sleep 0.1; done; echo ${other} > list.txt`;
 
-  it("runs with the commands of the guide, in at most 40 lines, and leaves the checkout alone", async () => {
+  it("runs with the commands of its README, in at most 40 lines, and leaves the checkout alone", async () => {
     const { cwd, git, run } = await setUp();
     await promisify(execFile)("sh", ["-ec", commands], { cwd });
     expect(git("diff", "--name-only", "HEAD", "swarm")).toBe("swarm-api.js\nswarm-docs.md");

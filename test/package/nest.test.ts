@@ -1,13 +1,13 @@
-/** The files of the NestJS guide, in a project from the template of `nest new` that has installed the tarball. */
+/** The files of examples/nestjs, in a project from the template of `nest new` that has installed the tarball. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFile, rename, rm, writeFile } from "node:fs/promises";
+import { cp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { sectionOf } from "../support/manual.js";
 import { ENV, pack, runAsUser, temporaryFolder, type TemporaryFolder } from "./user-shell.js";
 
+const EXAMPLE = join(import.meta.dirname, "../../examples/nestjs");
 const TEMPLATE = "package/dist/lib/application/files/ts";
 /** The tools of a new project that neither the compiler nor Jest needs. */
 const UNUSED = /eslint|prettier|supertest|^(globals|ts-loader|ts-node|@nestjs\/(cli|schematics))$/;
@@ -101,12 +101,11 @@ async function createProject(): Promise<void> {
 }
 
 async function followGuide(): Promise<void> {
+  await cp(EXAMPLE, folder, { recursive: true });
+  const main = await readFile(join(folder, "src/main.ts"), "utf8");
+  const onLoopback = main.replace("process.env.PORT ?? 3000)", '0, "127.0.0.1"); console.log(await nest.getUrl())');
+  await writeFile(join(folder, "src/main.ts"), onLoopback);
   const guide = sectionOf("guides/setup.md", "NestJS");
-  for (const { code } of codeBlocksIn(guide)) {
-    const file = /^\/\/ (.+)/.exec(code)?.[1];
-    const onLoopback = code.replace("process.env.PORT ?? 3000)", '0, "127.0.0.1"); console.log(await nest.getUrl())');
-    if (file !== undefined) await writeFile(join(folder, file), onLoopback);
-  }
   const settings = JSON.parse(/```json\n(.*?)```/s.exec(guide)?.[1] ?? "") as object;
   await editJson("package.json", (content) => ({ ...content, jest: { ...content["jest"], ...settings } }));
   await editJson("test/jest-e2e.json", (content) => ({ ...content, ...settings }));

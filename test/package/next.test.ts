@@ -1,25 +1,21 @@
-/** The files of the Next.js guide, in a project that has installed the tarball, driven by Chromium. */
+/** The files of examples/nextjs, in a project that has installed the tarball, driven by Chromium. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { existsSync, readFileSync } from "node:fs";
+import { cp, mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { startChromium } from "../support/chromium.js";
-import { sectionOf } from "../support/manual.js";
 import { ENV, pack, runAsUser, temporaryFolder, type TemporaryFolder } from "./user-shell.js";
 
+const EXAMPLE = join(import.meta.dirname, "../../examples/nextjs");
 const PACKAGES = ["next@16.5.3", "react@19", "react-dom@19", "xstate@5", "@xstate/react@6"];
 const TYPES = ["typescript@5", "@types/react@19", "@types/node@20"];
 const LIMIT_MS = 900_000;
 const SLOWLY = { timeout: 300_000 };
 
 const OTHER_FILES = {
-  "app/layout.tsx": `export default function Layout({ children }: { children: React.ReactNode }) {
-    return <html><head><link rel="icon" href="data:," /></head><body>{children}</body></html>;
-  }`,
   "app/missing/route.ts": `import { ActorError } from "fractal-tree/actors";
   import { counter, getApp } from "../../lib/app";
   export async function POST() {
@@ -39,7 +35,6 @@ const SLOW_HANDLER = `async ({ signal }) => {
 
 let project: TemporaryFolder;
 let browser: Browser;
-const guideFiles = new Map<string, string>();
 
 async function write(file: string, text: string): Promise<void> {
   await mkdir(dirname(join(project.folder, file)), { recursive: true });
@@ -47,7 +42,7 @@ async function write(file: string, text: string): Promise<void> {
 }
 
 function editApp(...changes: readonly (readonly [from: string | RegExp, to: string])[]): Promise<void> {
-  const original = guideFiles.get("lib/app.ts") ?? "";
+  const original = readFileSync(join(EXAMPLE, "lib/app.ts"), "utf8");
   return write(
     "lib/app.ts",
     changes.reduce((text, [from, to]) => text.replace(from, to), original),
@@ -102,10 +97,8 @@ beforeAll(async () => {
   await runAsUser(folder, "npm", "init", "-y");
   await runAsUser(folder, "npm", "pkg", "delete", "type");
   await runAsUser(folder, "npm", "install", "--no-audit", "--no-fund", `./${filename}`, ...PACKAGES, ...TYPES);
-  for (const { code } of codeBlocksIn(sectionOf("guides/setup.md", "Next.js"))) {
-    guideFiles.set(/^\/\/ (.+)/.exec(code)?.[1] ?? "", code);
-  }
-  for (const [file, text] of [...guideFiles, ...Object.entries(OTHER_FILES)]) await write(file, text);
+  await cp(EXAMPLE, folder, { recursive: true });
+  for (const [file, text] of Object.entries(OTHER_FILES)) await write(file, text);
   browser = await startChromium();
 }, LIMIT_MS);
 

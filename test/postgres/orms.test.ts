@@ -1,7 +1,7 @@
-/** The adapters that the guide to transactions prints, with the real libraries. Those have their own package.json. */
+/** The adapters of examples/transactions, with the real libraries. Those have their own package.json. */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+import { copyFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -31,8 +31,11 @@ async function install(): Promise<void> {
   const run = (command: string, ...args: string[]) => promisify(execFile)(command, args, { cwd: FOLDER, env });
   if (!existsSync(join(FOLDER, "node_modules"))) await run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund");
   if (!existsSync(GENERATED)) await run("node_modules/.bin/prisma", "generate");
-  const guide = await readFile(join(import.meta.dirname, "../../docs/guides/transactions.md"), "utf8");
-  await writeFile(join(GENERATED, "adapters.mjs"), /```js\n(.*?)```/s.exec(guide)?.[1] ?? "");
+  // The copy finds the libraries that the adapters import.
+  await copyFile(
+    join(import.meta.dirname, "../../examples/transactions/adapters.mjs"),
+    join(GENERATED, "adapters.mjs"),
+  );
 }
 
 beforeAll(async () => {

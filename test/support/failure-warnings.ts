@@ -17,6 +17,7 @@ const PROVOKED: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
     "child.lost": /^hq\.village is gone without an orderly stop$/,
     "parent.missing": /^hq\.village runs autonomously until it can join: /,
   },
+  "follow-node/checkout": { "node.failed": /^node failed: disk full$/ },
   "model-based-test": { "node.failed": /^node failed: drill$/ },
   // In release 13405a03, it closes the transport without stopping its root.
   "order-service/service": { "transport.closed": /^the transport was closed under a running node; stop nodes first$/ },

@@ -7,6 +7,9 @@ import type * as Esbuild from "esbuild";
 
 const FOLDERS = ["benchmarks", "examples", "machines", "src", "test"];
 
+/** The examples for NestJS and Next.js need the compiler settings of their frameworks. */
+const SKIPPED = new Set(["node_modules", "nestjs", "nextjs"]);
+
 /** A change of one of these files can change what every module compiles to. */
 const SETTINGS = ["package-lock.json", "tsconfig.json"];
 
@@ -57,6 +60,6 @@ function copyAtomically(from: string, to: string): void {
 
 function filesIn(root: string, folder: string): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true })
-    .filter(({ name }) => name !== "node_modules")
+    .filter(({ name }) => !SKIPPED.has(name))
     .flatMap((entry) => (entry.isDirectory() ? filesIn(root, `${folder}/${entry.name}`) : `${folder}/${entry.name}`));
 }

@@ -1,4 +1,4 @@
-// For each library, a function that connects. Its `transact` runs a job in a transaction, with the guide's adapter.
+// For each library, a function that connects. Its `transact` runs a job in a transaction, with the example's adapter.
 import { PrismaPg } from "@prisma/adapter-pg";
 import { drizzle } from "drizzle-orm/node-postgres";
 import knex from "knex";
