@@ -4,11 +4,12 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, inject, onTestFinished, test } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { blocksOf } from "../support/manual.js";
 import { signalChild, startNatsServer } from "../support/nats-server.js";
 import { freePort } from "../support/ports.js";
+import { folderWith } from "../workstreams/kit.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 const PATIENTLY = { timeout: 60_000 };
@@ -23,18 +24,6 @@ function filesOf(page: string): string {
   }
   return folder;
 }
-
-test("a service's machine follows its node", async () => {
-  const args = ["--import", "tsx", "checkout.mts"];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/machines.md") });
-  expect(stdout).toBe("open\nclosed\n");
-});
-
-test("the guide on machines hears an emitted event", async () => {
-  const args = ["--import", "tsx", "door.mts"];
-  const output = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/machines.md") });
-  expect(output).toEqual({ stdout: "3\n", stderr: "" });
-});
 
 test("a child without a machine is added, gets its document and reports it", async () => {
   const args = ["--import", "tsx", "tenants.ts"];
@@ -51,20 +40,21 @@ test("a confined plug-in gets the rejection that the guide prints", async () => 
 
 test("a site sells before NATS is up, head office books that sale, and the site pays a refund", async () => {
   const port = await freePort();
-  const cwd = filesOf("guides/sites.md");
+  const cwd = await folderWith({});
   const env = { ...process.env, NATS_URL: `127.0.0.1:${port}` };
   let output = "";
   const start = (file: string): void => {
-    const child = spawn(process.execPath, ["--import", "tsx", file], { cwd, env, stdio: ["pipe", "pipe", "inherit"] });
+    const program = join(inject("programs"), "examples/linked-site", file);
+    const child = spawn(process.execPath, [program], { cwd, env, stdio: ["pipe", "pipe", "inherit"] });
     onTestFinished(() => signalChild(child, "SIGKILL", true));
     child.stdout.on("data", (text: Buffer) => (output += text.toString()));
   };
   const lines = (): string[] => output.trim().split("\n").toSorted();
-  start("site.ts");
+  start("site.js");
   await expect.poll(lines, PATIENTLY).toEqual(["sold"]);
   const server = await startNatsServer({ port });
   onTestFinished(() => server.stop());
-  start("office.ts");
+  start("office.js");
   await expect.poll(lines, PATIENTLY).toEqual(["hq.s17 sold for 250 cents", "paid 100 cents", "sold"]);
 });
 

@@ -29,7 +29,7 @@ interface Scenario {
 export const SCENARIOS: readonly Scenario[] = [
   { page: "../README.md", files: ["parent.mts"], run: parentOverNats },
   { page: "nodes-tutorial.md", files: ["socket.ts", "main.ts"], run: marketData },
-  { page: "guides/from-parts.md", files: ["root.ts", "worker.ts"], run: poolAndWorker },
+  { page: "guides/from-parts.md", files: [], run: poolAndWorker },
   { page: "guides/embedding.md", files: ["service.mts", "orders.mts", "shop.mts"], run: embeddedServices },
   { page: "getting-started.md", files: ["server.ts"], run: shopOnPostgres },
   { page: "getting-started.md", files: ["server.ts"], run: shopOnNats },
@@ -40,5 +40,5 @@ export const SCENARIOS: readonly Scenario[] = [
   { page: "getting-started.md", files: ["server.ts"], run: shopOnFolder },
   { page: "guides/workflows.md", files: ["shop.ts"], run: billing },
   { page: "guides/supervision.md", files: ["shop.ts"], run: supervisedChildren },
-  { page: "guides/supervision.md", files: ["pdf.ts"], run: supervisedExecutable },
+  { page: "guides/supervision.md", files: [], run: supervisedExecutable },
 ];

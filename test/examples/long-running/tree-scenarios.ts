@@ -12,6 +12,9 @@ import type { Deployment } from "./deployment.js";
 import { errorsUnderLoad, untilWorking, wrongAnswers } from "./load.js";
 import type { Program } from "./program.js";
 
+const readExample = (file: string): string =>
+  readFileSync(join(import.meta.dirname, "../../../examples", file), "utf8");
+
 /** The reader's member of the root's pool, which answers with its name. */
 const REPLICA = `import { createNode, memberPath, stopOnSignals } from "fractal-tree";
   import { transport } from "./connect.js";
@@ -23,6 +26,9 @@ const REPLICA = `import { createNode, memberPath, stopOnSignals } from "fractal-
   await transport.close();`;
 
 export async function poolAndWorker(deployment: Deployment): Promise<void> {
+  for (const file of ["connect.ts", "root.ts", "worker.ts"]) {
+    deployment.save(file, readExample(`job-queue/${file}`));
+  }
   deployment.save("replica.ts", REPLICA);
   const nats = await deployment.nats();
   // Without a root, the replica and the worker stay in their top-level waits.
@@ -201,7 +207,7 @@ export async function parentOverNats(deployment: Deployment): Promise<void> {
 export async function supervisedExecutable(deployment: Deployment): Promise<void> {
   const { folder } = deployment;
   const port = String(await freePort());
-  deployment.save("pdf.ts", readFileSync(join(folder, "pdf.js"), "utf8").replaceAll("8001", port));
+  deployment.save("pdf.ts", readExample("executable/pdf.ts").replaceAll("8001", port));
   const server = 'http.createServer((_, response) => response.end()).listen(process.env.PORT, "127.0.0.1")';
   const script = `#!/bin/sh\nexec "${process.execPath}" -e '${server}' -- "$@"\n`;
   writeFileSync(join(folder, "python3"), script, { mode: 0o755 });
