@@ -36,6 +36,7 @@ const TESTED = [
   "supervised-remote",
   "supervised-worker",
   "tasks",
+  "token-pool", // in test/package/docs-tutorial.test.ts
   "workflow-approval", // in test/postgres
   "workflow-patterns",
   "workstream-patterns",
