@@ -46,7 +46,7 @@ const PEERS: readonly Variant[] = [
 
 export const agreement: Bench = {
   name: "agreement",
-  question: "What do decisions, locks, barriers, the store and a change of root cost?",
+  question: "What do locks, barriers, the store and a change of root cost?",
   runs: 3,
   warmUps: 1,
   long: { runs: 7 },

@@ -6,6 +6,7 @@ import { Peers, type PeerSettings } from "./peers.js";
 import type { Replica } from "./replica.js";
 import {
   CHAIN,
+  DEFAULT_WORKER,
   PER_JOB_TASKS_MAX,
   perJob,
   type RunsJobs,
@@ -22,6 +23,9 @@ const TASKS_EACH = 10_000;
 export async function measureRivals(stage: Stage, measure: Measure): Promise<void> {
   await using fleet = new Fleet(stage, "PostgreSQL", { worker: TUNED_WORKER });
   const subjects = subjectsOf(stage, await fleet.startMany(stage.isSmoke ? 1 : 2));
+  await using untuned = new Fleet(stage, "PostgreSQL");
+  const untunedPair = await untuned.startMany(stage.isSmoke ? 1 : 2);
+  subjects.push(guarded(DEFAULT_WORKER, () => measureBulkRate(stage, untunedPair)));
   await using peers = new Peers(stage);
   const addPeer = async (peer: PeerSettings["peer"]): Promise<void> => {
     try {

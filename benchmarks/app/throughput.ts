@@ -9,6 +9,9 @@ export const CHAIN = "abcdefghij".split("");
 
 export const TUNED_WORKER = { slots: 100, prefetch: 400 };
 
+/** The variant whose workers have no options. */
+export const DEFAULT_WORKER = "startApp with default options";
+
 /** The jobs of one measurement for a peer that is called per job, which is many times slower. */
 export const PER_JOB_TASKS_MAX = 2_000;
 

@@ -61,12 +61,15 @@ function conditionsOf({ loss = 0, delayMs = 5, stallMs = 0, parentStalls }: Leve
 
 export const detection: Bench = {
   name: "detection",
-  question: "How fast is a death noticed, how often is one imagined, and how long does recovery take?",
+  question: "How fast is a death noticed, how often is a live child declared dead, and how long does recovery take?",
   runs: 1,
   warmUps: 0,
   smokeOperations: 1,
   baseline: FIXED,
   goals: goals(),
+  notes: [
+    "Detection is simulated in virtual time. The same traces are judged by a fixed 5-second timeout and by models of Moleculer's and Apache Pekko's default rules. A false death is a live child that is declared dead, and a child-hour is one child observed for an hour. Recovery, until the parent is `SYNCHRONIZED` again, is measured in real time.",
+  ],
   stage,
 };
 

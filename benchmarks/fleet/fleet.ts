@@ -37,6 +37,11 @@ export const fleet: Bench = {
     "idle linked site, slow heartbeat": { of: "value", is: "<=", limit: 0.6 },
   },
   parts: Object.keys(PARTS),
+  notes: [
+    "Head office and its autonomous sites are simulated in virtual time. Bytes are those of the frames and subjects on each site's link, in both directions, without the overhead of NATS, TCP and TLS. The hub's restart is a partition of 30 s that also disconnects head office. CPU time includes the sites and the simulator. The CPU time of `confine` is that of a root and one child over a real NATS server, with a log in memory and one operation at a time; a confined child and a trusted one take turns.",
+    "Each idle child has written one key. Linked sites are confined, and link one type in each direction. A small sale has two fields. The CPU time of a linked task is that of a root in a process of its own, over a real NATS server, with a log in memory and one task at a time.",
+    "A site creates a plain task in the root's queue and awaits it, and another node runs both kinds. Returning sites have been offline for longer than their leases.",
+  ],
   async stage(options, measure) {
     for (const [name, part] of Object.entries(PARTS)) if ((options.part ?? name) === name) await part(options, measure);
   },

@@ -1,9 +1,11 @@
-/** Renders the performance page from saved results. `report-topics.ts` selects the figures and describes the methods. */
+/** Renders the performance page from saved results. `topics/` selects the figures and describes the methods. */
 import { REFERENCE_NODE } from "./environment.js";
-import { type Figure, type Summary, type Topic, TOPICS } from "./report-topics.js";
+import { countGoals, goalOf, missedIn, withUnit } from "./report-goals.js";
+import { TOPICS } from "./report-topics.js";
 import type { Origin, Result } from "./result.js";
 import type { Row } from "./rows.js";
 import { markdownTable, readable } from "./table.js";
+import type { Figure, Summary, Topic } from "./topics/topic.js";
 
 interface Run extends Origin {
   readonly name: string;
@@ -11,7 +13,7 @@ interface Run extends Origin {
 
 /** The highest load average at which a result is published. Above it, a result mostly measures other processes. */
 const LOAD_MAX = 8;
-const COLUMNS = ["Benchmark", "What is measured", "Median (range)", "Compared with"];
+const COLUMNS = ["What is measured", "Median (range)", "Compared with", "Missed goal"];
 
 const INTRODUCTION = `# Performance
 
@@ -21,8 +23,8 @@ Each figure is the median over all runs, and the range is from the lowest run to
 in turn within the same run. All processes, including servers, share [one machine](#hardware), so only \`distance\` includes
 network latency. p50 and p99 are percentiles, and "in flight" is the number of concurrent operations.
 
-No range means one run, or equal runs. In the repository, \`benchmarks/results\` has each result's date,
-commit and repetitions, and which of the project's goals were met or missed.`;
+No range means one run, or equal runs. In the repository, \`benchmarks/results\` has every row with its date and commit,
+and each benchmark's source has its full method.`;
 
 const HOW_TO_RUN = `To measure your own hardware, run \`npm run bench -- ARGUMENTS\` in a clone of the repository, on an idle machine with
 Node ${REFERENCE_NODE}. Without arguments, the command lists its options. The figures above come from these runs:`;
@@ -43,47 +45,61 @@ function runsOf(result: Result): readonly Run[] {
 /** Returns the Markdown of `docs/reference/performance.md`. */
 export function toReport(results: readonly Result[]): string {
   const byName = new Map(results.map((result) => [result.name, result]));
-  const sections = TOPICS.flatMap((topic) => toSection(topic, byName));
-  const hardware = toHardwareTable(results.filter(isReliable).flatMap(runsOf));
-  return `${[INTRODUCTION, ...sections, "## Hardware", HOW_TO_RUN, hardware].join("\n\n")}\n`;
+  const sections = TOPICS.flatMap((topic) => toTopic(topic, byName));
+  const reliable = results.filter(isReliable);
+  const hardware = toHardwareTable(reliable.flatMap(runsOf));
+  return `${[INTRODUCTION, wrapped(aboutGoals(reliable)), ...sections, "## Hardware", HOW_TO_RUN, hardware].join("\n\n")}\n`;
 }
 
-function toSection(topic: Topic, results: ReadonlyMap<string, Result>): readonly string[] {
-  const cells = topic.benchmarks.flatMap(({ name, figures }) => {
-    const result = results.get(name);
-    return result !== undefined && isReliable(result) ? figures.flatMap((figure) => toCells(figure, result)) : [];
+function aboutGoals(results: readonly Result[]): string {
+  const rows = results.flatMap((result) => result.rows).filter(({ met }) => met !== null);
+  const count = `The results miss ${missedIn(rows).length} of the project's ${rows.length} goals.`;
+  return `${count} Each table marks its missed goals, and the text above it counts those that it leaves out. A ratio is judged run by run.`;
+}
+
+function toTopic({ title, benchmarks }: Topic, results: ReadonlyMap<string, Result>): readonly string[] {
+  const sections = benchmarks.flatMap((summary) => {
+    const result = results.get(summary.name);
+    return result === undefined ? [] : toSection(summary, result);
   });
-  const table = cells.length === 0 ? [] : [markdownTable(COLUMNS, cells, new Set(["Median (range)"]))];
-  const methods = topic.benchmarks.map((each) => listItem(toMethod(each, results.get(each.name))));
-  const pictures = topic.benchmarks.flatMap(({ name, picture }) =>
-    picture && cells.length > 0 ? `![${picture.description}](${name}.svg)` : [],
-  );
-  return [`## ${topic.title}`, ...pictures, ...table, methods.join("\n")];
+  return sections.length === 0 ? [] : [`## ${title}`, ...sections];
+}
+
+function toSection({ name, answer, method, figures, picture }: Summary, result: Result): readonly string[] {
+  const heading = `### \`${name}\``;
+  if (!isReliable(result)) {
+    const why = `No figures are shown, because \`npm run bench -- ${name}\` ran at a load average of ${loadOf(result)}.`;
+    return [heading, wrapped(why)];
+  }
+  const shown = new Set(figures.flatMap(([, own, others = {}]) => [own, ...Object.values(others)]));
+  const goals = countGoals(result.rows, (row) => shown.has(row.case));
+  const cells = figures.flatMap((figure) => toCells(figure, result.rows));
+  const pictures = picture === undefined ? [] : [`![${picture.description}](${name}.svg)`];
+  return [heading, wrapped(`_${result.question}_ ${answer} ${goals}`), toTable(cells), wrapped(method), ...pictures];
+}
+
+/** Leaves out the columns that are empty. */
+function toTable(cells: readonly (readonly string[])[]): string {
+  const isUsed = (_: string, column: number): boolean => cells.some((row) => row[column] !== "");
+  const rows = cells.map((row) => row.filter(isUsed));
+  return markdownTable(COLUMNS.filter(isUsed), rows, new Set(["Median (range)"]));
 }
 
 /** Returns one table row, or none if the figure was not measured. */
-function toCells([label, own, others = {}]: Figure, { name, rows }: Result): readonly (readonly string[])[] {
-  const find = (wanted: string): Row | undefined => rows.find((row) => row.case === wanted);
-  const row = find(own);
+function toCells([label, own, others = {}]: Figure, rows: readonly Row[]): readonly (readonly string[])[] {
+  const rowsOf = (wanted: string): readonly Row[] => rows.filter((row) => row.case === wanted);
+  const [row] = rowsOf(own);
   if (row === undefined) return [];
   const compared = Object.entries(others).flatMap(([other, wanted]) => {
-    const found = find(wanted);
+    const [found] = rowsOf(wanted);
     return found === undefined ? [] : [`${other}: ${withUnit(found)}`];
   });
+  const missedByOthers = Object.entries(others).flatMap(([other, wanted]) =>
+    missedIn(rowsOf(wanted)).map((each) => `${other}: ${goalOf(each)}`),
+  );
+  const missed = [...missedIn(rowsOf(own)).map(goalOf), ...missedByOthers];
   const range = row.min === row.max ? "" : ` (${readable(row.min)}–${readable(row.max)})`;
-  return [[name, label, withUnit(row) + range, compared.join("; ")]];
-}
-
-function withUnit({ value, unit }: Row): string {
-  if (value === 1 && unit === "trips") return "1 trip";
-  return `${readable(value)}${unit.startsWith("1/") ? unit.slice(1) : ` ${unit}`}`.trimEnd();
-}
-
-function toMethod({ name, method }: Summary, result: Result | undefined): string {
-  const text = `\`${name}\`: ${method}`;
-  if (result === undefined) return `${text} No result has been saved yet.`;
-  if (isReliable(result)) return text;
-  return `${text} No figures are shown, because \`npm run bench -- ${name}\` ran at a load average of ${loadOf(result)}.`;
+  return [[label, withUnit(row) + range, compared.join("; "), missed.join("; ")]];
 }
 
 /** Returns a table with one row for each set-up, which lists the benchmarks that ran on it. */
@@ -105,16 +121,14 @@ function setupOf({ environment: { machine, versions } }: Run): string {
   return `${machine}; ${versions.filter((each) => /^(?:Node|nats-server) /.test(each)).join(", ")}`;
 }
 
-/** Wraps a list item at 120 columns, without breaking a code span. */
-function listItem(text: string): string {
+/** Wraps a paragraph at 120 columns, without breaking a code span. */
+function wrapped(text: string): string {
   const lines: string[] = [];
-  let line = "-";
   for (const word of text.match(/(?:`[^`]*`|\S)+/g) ?? []) {
-    if (line.length + word.length >= 120) {
-      lines.push(line);
-      line = " ";
-    }
-    line += ` ${word}`;
+    const line = lines.pop();
+    if (line === undefined) lines.push(word);
+    else if (line.length + word.length < 120) lines.push(`${line} ${word}`);
+    else lines.push(line, word);
   }
-  return [...lines, line].join("\n");
+  return lines.join("\n");
 }

@@ -41,7 +41,7 @@ const SMOKE_SIZE: Size = {
 
 export const heartbeats: Bench = {
   name: "heartbeats",
-  question: "What does it cost to know that everybody lives, beside fixed intervals that notice a death as soon?",
+  question: "What do heartbeats cost, beside fixed intervals that notice a death as soon?",
   runs: 2,
   warmUps: 0,
   long: { runs: 5 },

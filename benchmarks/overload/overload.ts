@@ -78,6 +78,12 @@ export const overload: Bench = {
     [`workflows, ${goodputCase(3)}`]: atLeast(90),
     "workflows, load 3, failed": atMost(0),
   },
+  notes: [
+    "Calls arrive at a fixed multiple of the capacity, and have a deadline of 1 s. With default options, each service has a process of its own, and the 8 s after the first 15 s count. Its handlers share ten connections for 100 ms each, or await and then block the event loop for 20 ms. For handlers that obey their signal, the 8 s after the first 3 s count.",
+    "In the other rows, the concurrency is sized by hand to the capacity. There, calls arrive for 12 s, of which the last 8 s count, and then at 0.7 times for up to 20 s. A recovery near 19 deadlines therefore means that the service did not recover. Each service has four slots, handlers that wait for 100 ms, and room for 1,024 waiting calls; Moleculer uses its bulkhead.",
+    "Its queue of 20 is sized by hand to fit the deadline. With random durations the capacity follows from their mean, so a share can slightly exceed 100%. Calls cross a NATS server, with all nodes in one process. The actor is a live actor, and the runs are stored in memory and have no deadline.",
+    "Their capacity counts only their two steps of 250 ms, although a run also holds its slot while it is loaded and stored.",
+  ],
   async stage({ length, peers, part }, measure) {
     if (peers) await installPeers();
     await using server = await startNatsServer();

@@ -32,6 +32,8 @@ export const supervision: Bench = {
     [`${LARGE_CONTEXT}, sendParent`]: { of: "ratio", is: "<=", limit: 2, against: SMALL_CONTEXT },
   },
   notes: [
+    "One `one_for_one` supervisor has dynamic children in its own process. Erlang/OTP runs `gen_server`s under `simple_one_for_one`, on one scheduler that does not spin. XState's parents have 100 children each.",
+    "Restarts, additions and calls run one at a time, and their figure is the median of five batches. A block is the CPU time of one event-loop iteration, with the garbage collector's threads.",
     "Times are the CPU time of the whole process, for one child or one call. The heap is what remains after a collection.",
     "A burst restarts 50 children at once. A lone restart sleeps for its backoff, and mostly pays for cold caches.",
     "Machine nodes get their events from their parent, 500 at a time: all to one of them, or one to each.",

@@ -35,7 +35,7 @@ const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 
 export const tasks: Bench = {
   name: "tasks",
-  question: "How fast does the board hand out work, and what does it take?",
+  question: "How fast does the task queue hand out work?",
   runs: 2,
   warmUps: 1,
   long: { runs: 5 },

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { BENCHES } from "../../benchmarks/benches.js";
 import { TOPICS } from "../../benchmarks/harness/report-topics.js";
+import { readResults } from "../../benchmarks/harness/results.js";
 import type { Row } from "../../benchmarks/harness/rows.js";
 import { runProgram } from "./program.js";
 
@@ -51,6 +52,7 @@ describe("a smoke run", () => {
   });
 });
 
-it("the performance page describes every benchmark", () => {
-  expect(SUMMARIES.map(({ name }) => name).toSorted()).toEqual([...BENCHES.keys()].toSorted());
+it("the performance page describes every benchmark that has a saved result", async () => {
+  const saved = await readResults([...BENCHES.keys()]);
+  expect(SUMMARIES.map(({ name }) => name).toSorted()).toEqual(saved.map(({ name }) => name).toSorted());
 });

@@ -1,0 +1,30 @@
+/** What the performance page says about goals. Each row of a result has at most one, and a case may have several rows. */
+import type { Row } from "./rows.js";
+import { readable } from "./table.js";
+
+export function withUnit({ value, unit }: Pick<Row, "value" | "unit">): string {
+  if (value === 1 && unit === "trips") return "1 trip";
+  return `${readable(value)}${unit.startsWith("1/") ? unit.slice(1) : ` ${unit}`}`.trimEnd();
+}
+
+export function missedIn(rows: readonly Row[]): readonly Row[] {
+  return rows.filter(({ met }) => met === false);
+}
+
+/** The row's goal in words: "at least 0.6 × pg-boss". */
+export function goalOf({ goal, unit, against }: Row): string {
+  const [of, is, limit] = (goal ?? "").split(" ");
+  const bound = is === ">=" ? "at least" : "at most";
+  if (of === "ratio") return `${bound} ${limit} × ${against}`;
+  return `${bound} ${withUnit({ value: Number(limit), unit })}`;
+}
+
+/** Counts the missed goals, and those among them whose case the page does not show. Empty without goals. */
+export function countGoals(rows: readonly Row[], isShown: (row: Row) => boolean): string {
+  const goals = rows.filter(({ met }) => met !== null).length;
+  const missed = missedIn(rows);
+  if (goals === 0) return "";
+  const hidden = missed.filter((row) => !isShown(row)).length;
+  const count = `Missed goals: ${missed.length} of ${goals}`;
+  return hidden === 0 ? `${count}.` : `${count}, with ${hidden} not shown here.`;
+}

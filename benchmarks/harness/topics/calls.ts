@@ -1,0 +1,121 @@
+/** The performance page on calls, long backlogs and overload. */
+import { GROWTH, WORKLOADS } from "../../growth/workloads.js";
+import { goodputCase, toCurve } from "../../overload/curve.js";
+import { compared, type Figure, named, type Topic } from "./topic.js";
+
+const CALL_PEERS = {
+  Moleculer: "Moleculer",
+  "NATS `request()`": "request()",
+  "NATS in batches": "publish of batches, one inbox",
+};
+
+function ofCommands(label: string, reading: string): Figure {
+  return compared(label, "node.command()", reading, CALL_PEERS);
+}
+
+function ofGrowth({ label }: { readonly label: string }): Figure {
+  return [label.replace(/^./, (first) => first.toUpperCase()), `${label}, ${GROWTH}`];
+}
+
+export const CALLS: Topic = {
+  title: "Calls",
+  benchmarks: [
+    {
+      name: "commands",
+      answer:
+        "One call takes as long as a plain request. Many calls are faster than plain requests or Moleculer, but slower than batches written by hand.",
+      method:
+        'A parent calls a child in another process over NATS. "In batches" publishes 64 calls at once, without deadlines, validation or errors.',
+      figures: [
+        ofCommands("Latency, 1 in flight, p50", "1 in flight, p50"),
+        ofCommands("The same, p99", "1 in flight, p99"),
+        ofCommands("Calls, 128 in flight", "128 in flight, rate"),
+      ],
+    },
+    {
+      name: "routes",
+      answer: "They more than double the rate, and take the load off the root.",
+      method: "A client calls a pool of two members over NATS. Each node has its own process.",
+      figures: [
+        compared("Calls to a direct pool, 128 in flight", "direct pool", "128 in flight, rate", {
+          "through the root": "pool through the root",
+          "NATS queue group": "request() to a queue group",
+        }),
+      ],
+    },
+    {
+      name: "overhead",
+      answer: "It adds 1.5 to 3 ms, which matters for short handlers.",
+      method: "Each node runs one handler at a time.",
+      figures: [1, 10].map((ms) =>
+        compared(`A call whose handler waits ${ms} ms`, "as commands", `${ms} ms tasks, time for each`, {
+          "NATS `request()`": "as plain request()",
+          "function call": "called directly",
+        }),
+      ),
+    },
+    {
+      name: "soak",
+      answer: "Nothing is lost, and memory stays flat.",
+      method: "Calls run for 36 seconds, in nine slices. A long run takes 30 minutes.",
+      figures: [
+        ["Calls lost", "lost commands"],
+        ["p50 in the slowest slice", "highest p50 of any slice"],
+        ["Slices with a p50 above 100 ms", "slices with a p50 above 100 ms"],
+        ["Growth of p50 from the first third to the last", "p50, last third of first"],
+        ["The same for p99", "p99, last third of first"],
+        ["The same for the caller's heap", "heap of the caller, last third of first"],
+      ],
+    },
+    {
+      name: "growth",
+      answer:
+        "Mostly it does not. A workflow run costs about three times as much once it has to wait in the queue, beyond `runsMax`.",
+      method:
+        "Each row divides an item's CPU time at ten times the size by that at the small size. The small size is measured last, so warm-up cannot improve the figure. Transport and storage are in memory unless a row names a storage.",
+      figures: WORKLOADS.map(ofGrowth),
+    },
+  ],
+};
+
+function withDefaultOptions(label: string, handlers: string): Figure {
+  return compared(label, "fractal-tree", `${handlers}, ${goodputCase(5)}`, named("Moleculer", "NATS queue group"));
+}
+
+const SIZED_PEERS = named("Moleculer", "Moleculer with a queue of 20", "NATS queue group");
+
+export const OVERLOAD: Topic = {
+  title: "Overload",
+  benchmarks: [
+    {
+      name: "overload",
+      answer:
+        "It keeps answering at nearly its capacity, and recovers at once. With default options, it first needs time to find that capacity. Moleculer does as well if its queue is sized by hand. Workflows reach only four fifths.",
+      method:
+        "Calls arrive at five times the capacity, with a deadline of 1 s. A figure is the share of the capacity that is answered in time. With default options, the first 15 s are not counted, or 3 s for handlers that obey their signal. In the other rows and the picture, the concurrency is sized by hand, and the first 4 s are not counted. A recovery of 19 deadlines means that the service did not recover.",
+      picture: {
+        description: "Answers in time against the offered load, with a concurrency sized by hand",
+        draw: toCurve,
+      },
+      figures: [
+        withDefaultOptions("Default options: handlers that share ten connections", "shared connections"),
+        withDefaultOptions("Default options: handlers that await and then compute", "await and compute"),
+        withDefaultOptions("Default options: handlers that obey their signal", "obey their signal"),
+        compared("Calls through three levels", "three levels", goodputCase(5), SIZED_PEERS),
+        compared("The same with random durations", "varying durations", goodputCase(5)),
+        compared(
+          "Time until a pool fails no more calls, in deadlines",
+          "pool",
+          "load 5, recovery to deadline",
+          SIZED_PEERS,
+        ),
+        compared("One busy actor", "hot actor", goodputCase(5)),
+        [
+          "Workflow runs, at three times the capacity",
+          `workflows, ${goodputCase(3)}`,
+          { "at the capacity": `workflows, ${goodputCase(1)}` },
+        ],
+      ],
+    },
+  ],
+};

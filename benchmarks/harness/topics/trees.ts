@@ -1,0 +1,115 @@
+/** The performance page on supervision, wide trees and failure detection. */
+import { compared, type Figure, named, type Topic } from "./topic.js";
+
+/** A reading of `supervision`, compared with the peers. */
+function ofChildren(label: string, reading: string, size = "10,000"): Figure {
+  return compared(label, "fractal-tree", `${size} children, ${reading}`, named("Erlang/OTP", "XState"));
+}
+
+function ofMachineNodes(label: string, reading: string): Figure {
+  return [label, `machine nodes, 500 children, ${reading}`];
+}
+
+const DETECTORS = { "fixed timeout": "fixed 1 s / 5 s", Moleculer: "Moleculer 10 s / 30 s", Pekko: "Pekko φ 8" };
+const QUIET = "loss 0 %, 1-5 ms, no stalls";
+const PAUSED = "loss 0 %, 1-5 ms, stalls 5 s";
+const HOSTILE = "loss 20 %, 1-5 ms, stalls 6 s of all";
+
+function ofDetection(label: string, reading: string): Figure {
+  return compared(label, "fractal-tree", reading, DETECTORS);
+}
+
+function ofFanOut(label: string, reading: string, place = "over NATS"): Figure {
+  const bare = { "bare nodes": `bare nodes ${place}` };
+  return compared(label, `nodes ${place}`, `call to all, 10,000 children, ${reading}`, bare);
+}
+
+const IDLE_PARENT = "idle parent of 10,000 children over NATS";
+
+export const TREES: Topic = {
+  title: "Failure detection and large trees",
+  benchmarks: [
+    {
+      name: "supervision",
+      answer:
+        "Far more than in OTP: four times the memory, and from five to about seventy times the CPU time. A child costs no more among 100,000 than among 10,000. A child with a machine needs more memory still.",
+      method:
+        "The children run in their supervisor's process, and have no machine unless a row says so. OTP runs `gen_server`s on one scheduler. XState's `spawn` supervises nothing. Times are the CPU time of the whole process.",
+      figures: [
+        ofChildren("Start of a child, among 10,000", "start"),
+        ofChildren("The same among 100,000", "start", "100,000"),
+        ofChildren("Heap of a child", "heap"),
+        ofChildren("Restart of a child", "restart"),
+        ofChildren("Adding and removing a child", "add and remove"),
+        ofChildren("Stop of a child with its supervisor", "stop"),
+        ofChildren("Call to a child", "call"),
+        ofMachineNodes("Start of a child with a machine", "start"),
+        ofMachineNodes("Its heap", "heap"),
+        ofMachineNodes("Its heap after 120 events", "heap after 120 events"),
+        ofMachineNodes("An event from its parent's machine", "sendToNode to each"),
+        [
+          "Longest block of the event loop while a machine's 10,000 children start",
+          "one list, 10,000 children, longest block",
+        ],
+      ],
+    },
+    {
+      name: "nodes",
+      answer: "An idle node takes about 10 kB and almost no CPU time. A very large tree takes many seconds to start.",
+      method: "The tree runs in one process. Its nodes have no supervisor and no machine of their own.",
+      figures: [
+        ["Heap for each of 100,000 leaves", "100,000 leaves, heap per leaf"],
+        ["Time until they are ready", "100,000 leaves, creation to SYNCHRONIZED"],
+        ["CPU of an idle tree of 10,000 leaves", "10,000 leaves, CPU of the idle tree"],
+      ],
+    },
+    {
+      name: "fanout",
+      answer: "About one message, and several times the CPU time of bare nodes.",
+      method:
+        "A parent calls all of its children twenty times. Bare nodes exchange the same calls and answers without heartbeats, recovery or validation. The NATS server counts the messages, and its CPU time is included.",
+      figures: [
+        ofFanOut("Answers from 10,000 children over NATS", "answers a second"),
+        ofFanOut("CPU time for each answer", "CPU time for an answer"),
+        ofFanOut("Messages for each answer", "messages for an answer"),
+        ofFanOut("Answers from 10,000 children in one process", "answers a second", "in one process"),
+      ],
+    },
+    {
+      name: "heartbeats",
+      answer: "An idle parent of 10,000 children over NATS needs a noticeable share of a core.",
+      method:
+        "Heartbeats are counted in a simulation. Over NATS, the children run in two other processes. The figure for one process is scaled up from 2,500 links.",
+      figures: [
+        ["Heartbeats on an idle link", "adaptive, simulated quiet links, heartbeats"],
+        ["CPU of an idle parent of 10,000 children over NATS", `${IDLE_PARENT}, parent's CPU`],
+        ["Messages of that tree", `${IDLE_PARENT}, messages a second`],
+        ["CPU for 10,000 idle links in one process", "adaptive, CPU for 10,000 quiet links in one process"],
+      ],
+    },
+    {
+      name: "detection",
+      answer:
+        "A dead child is suspect after 3 s, and dead after 10 s. A fixed timeout is faster, but declares live children dead. Pauses make a child suspect far more often than in Pekko, but suspicion restarts nothing.",
+      method:
+        "The same simulated traces are judged by a fixed timeout of 5 s, and by models of Moleculer's and Apache Pekko's default rules. A child-hour is one child observed for an hour. Recovery is measured in real time.",
+      figures: [
+        ofDetection("From a kill to suspicion, p99", `${QUIET}: kill to suspect, p99`),
+        ofDetection("From a kill to declared death, p99", `${QUIET}: kill to dead, p99`),
+        ofDetection("The same with 20% loss and 6 s pauses", `${HOSTILE}: kill to dead, p99`),
+        ofDetection("Live children declared dead under those faults", `${HOSTILE}: false deaths`),
+        ofDetection("Live children suspected, with 5 s pauses", `${PAUSED}: false suspicions`),
+        ["Recovery of a killed child process, p99", "process, kill to SYNCHRONIZED, p99"],
+      ],
+    },
+    {
+      name: "recovery",
+      answer: "About two seconds pass before the parent notices. A child that is restarted at once is back sooner.",
+      method: "One of a parent's two children is killed, over NATS.",
+      figures: [
+        ["From a crash until the parent is `DEGRADED`", "NATS, crash to DEGRADED, settled link"],
+        ["Until it is `SYNCHRONIZED`, with an immediate restart", "NATS, crash to SYNCHRONIZED, respawned at once"],
+      ],
+    },
+  ],
+};
