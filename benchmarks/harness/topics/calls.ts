@@ -56,9 +56,11 @@ export const CALLS: Topic = {
     },
     {
       name: "soak",
-      answer: "Nothing is lost, and memory stays flat.",
+      answer:
+        "Yes in these runs, but the margin is small. A call behind a long backlog costs about twice as much, so a service at this load can fall a second behind before it catches up.",
       method: "Calls run for 36 seconds, in nine slices. A long run takes 30 minutes.",
       figures: [
+        ["Calls", "rate", { peak: "peak rate" }],
         ["Calls lost", "lost commands"],
         ["p50 in the slowest slice", "highest p50 of any slice"],
         ["Slices with a p50 above 100 ms", "slices with a p50 above 100 ms"],
@@ -70,9 +72,9 @@ export const CALLS: Topic = {
     {
       name: "growth",
       answer:
-        "Mostly it does not. A workflow run costs about three times as much once it has to wait in the queue, beyond `runsMax`.",
+        "Mostly a little, and less than twice as much. But a workflow run costs about three times as much once it has to wait in the queue, beyond `runsMax`.",
       method:
-        "Each row divides an item's CPU time at ten times the size by that at the small size. The small size is measured last, so warm-up cannot improve the figure. Transport and storage are in memory unless a row names a storage.",
+        "Each row divides an item's CPU time at a large size by that at a tenth of it, and says what that size counts. The small size is measured last, so warm-up cannot improve the figure. Transport and storage are in memory unless a row names a storage.",
       figures: WORKLOADS.map(ofGrowth),
     },
   ],

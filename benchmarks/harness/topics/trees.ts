@@ -65,7 +65,8 @@ export const TREES: Topic = {
     },
     {
       name: "fanout",
-      answer: "About one message, and several times the CPU time of bare nodes.",
+      answer:
+        "Little more than one message. Among 10,000 children, an answer takes three times the CPU time of bare nodes, and among 1,000 one and a half times.",
       method:
         "A parent calls all of its children twenty times. Bare nodes exchange the same calls and answers without heartbeats, recovery or validation. The NATS server counts the messages, and its CPU time is included.",
       figures: [
@@ -77,12 +78,14 @@ export const TREES: Topic = {
     },
     {
       name: "heartbeats",
-      answer: "An idle parent of 10,000 children over NATS needs a noticeable share of a core.",
+      answer:
+        "A third as many messages as fixed intervals that tolerate two lost beats, but no less CPU time. An idle tree of 10,000 children over NATS needs almost half a core in all.",
       method:
         "Heartbeats are counted in a simulation. Over NATS, the children run in two other processes. The figure for one process is scaled up from 2,500 links.",
       figures: [
         ["Heartbeats on an idle link", "adaptive, simulated quiet links, heartbeats"],
         ["CPU of an idle parent of 10,000 children over NATS", `${IDLE_PARENT}, parent's CPU`],
+        ["CPU of its children", `${IDLE_PARENT}, children's CPU`, { "NATS server": `${IDLE_PARENT}, server's CPU` }],
         ["Messages of that tree", `${IDLE_PARENT}, messages a second`],
         ["CPU for 10,000 idle links in one process", "adaptive, CPU for 10,000 quiet links in one process"],
       ],
