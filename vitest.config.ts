@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { areaReporter } from "./test/support/area-reporter.js";
 import { builtSources } from "./test/support/built-sources.js";
 import { durationsReporter, LongestFirst } from "./test/support/durations.js";
 import { heldOutputReporter, holdingPool } from "./test/support/held-output.js";
@@ -137,11 +138,11 @@ export default defineConfig(({ mode }) => {
       reporters: report
         ? [
             heldOutputReporter(),
-            "dot",
+            areaReporter(),
             ["json", { outputFile: `${report}.json` }],
             durationsReporter(`${report}.durations`),
           ]
-        : [heldOutputReporter(), "dot"],
+        : [heldOutputReporter(), areaReporter()],
       sequence: { sequencer: LongestFirst },
       // Node loads the built package itself, as it does for users: that is faster, too, which long simulations need.
       server: { deps: { external: [/\/dist\/(?:src|machines|modules)\//] } },
