@@ -45,7 +45,9 @@ for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
   });
 
 console.log("Act 1: a supervision tree\n");
-console.log("The node shop supervises three child processes. One of them is killed, three times.\n");
+console.log(
+  "The node shop supervises three child processes, and each runs an XState machine. One is killed, three times.\n",
+);
 const overdue = setTimeout(() => ending.abort(new Error("the tree has not recovered")), TREE_MAX_MS);
 try {
   await showTree(say, signal, servers);

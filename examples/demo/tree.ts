@@ -1,9 +1,10 @@
-// The demo's first act: a supervisor with three child processes, one of which is killed three times.
-// It then shows how heartbeats slow down, and how commands are batched.
+// The demo's first act: a parent and three child processes, which all run machines. One child is killed three times,
+// and the parent's machine (shop.ts) reacts. The act then shows how heartbeats slow down, and how commands are batched.
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { childProcess, createNode, memoryTransport, type Node, type Transport } from "fractal-tree";
+import { childProcess, createNode, machineAt, memoryTransport, type Node, type Transport } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
+import { shopMachine } from "./shop.js";
 import { Trace, type Traced } from "./trace.js";
 
 type Say = (text: string) => void;
@@ -44,6 +45,7 @@ async function supervise(
   await using shop = createNode({
     path: "shop",
     transport,
+    machine: shopMachine,
     children: CHILDREN.map((id) => ({ id, start })),
     // Five times the default minimum, so that you can watch the delays.
     supervision: { backoff: { baseMs: 500, maxMs: 5_000 } },
@@ -67,6 +69,10 @@ async function supervise(
     await shop.until("SYNCHRONIZED", { signal });
     let pid = await findProcess("orders");
     for (const id of CHILDREN.slice(1)) await findProcess(id);
+    const machine = machineAt<typeof shopMachine>(shop, "shop");
+    const showMachine = ({ value }: { readonly value: string }, why: string): void =>
+      say(`shop's machine is ${value}: ${why}.`);
+    showMachine(await machine.until("open", { signal }), "it takes orders");
 
     for (let kill = 0; kill < KILLS; kill++) {
       await sleep(PAUSE_MS, undefined, { signal });
@@ -75,14 +81,17 @@ async function supervise(
       if (kill === KILLS - 1) stopNarrating.push(showHandshake(trace, say));
       process.kill(pid, "SIGKILL");
       await shop.until("DEGRADED", { signal });
+      showMachine(await machine.until("closed", { signal }), "it has learned that orders is down");
+      showMachine(await machine.send({ type: "order" }, { signal }), "an order has arrived, and it keeps it");
       say(`Meanwhile shop.stock still answers: ${String(await shop.command("stock", "reserve", "A1", { signal }))}.`);
       await shop.until("SYNCHRONIZED", { signal });
       pid = await findProcess("orders");
+      showMachine(await machine.until("open", { signal }), "the restarted child's machine has served the order");
     }
     console.log();
     await showHeartbeats(trace, say, signal);
     await showBatch(shop, trace, say, signal);
-    console.log("\nThe tree recovered each time, and restarted only that child. The code is in examples/demo/tree.ts.");
+    console.log("\nOnly that child was restarted, and each order was served. The machine is in examples/demo/shop.ts.");
     await sleep(PAUSE_MS, undefined, { signal });
   } finally {
     for (const stop of stopNarrating) stop();

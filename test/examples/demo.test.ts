@@ -51,6 +51,8 @@ test("npm run demo restarts a killed child, and then bills through a crash witho
     expect(recovery).toMatch(/restarts orders after a backoff of \d+ ms/);
     expect(recovery).toMatch(/-> DEGRADED.*stock still answers.*Process \d+ runs shop\.orders/s);
     expect(recovery).toContain("DEGRADED -> SYNCHRONIZED");
+    const states = [...recovery.matchAll(/shop's machine is (\w+)/g)].map(([, state]) => state);
+    expect(states).toEqual(["closed", "holdingOrder", "open"]);
   }
   expect(tree).toMatch(/orders → shop: COORD_READY\n.*shop\.orders: COORD_INIT\n.*COORD_READY SYNCHRONIZED/s);
   expect(tree?.match(/COORD_STATUS SYNCHRONIZED, after \d+ ms/g)).toHaveLength(4);
