@@ -17,6 +17,8 @@ export async function expectReadmeExampleToRun(project: string): Promise<void> {
   await expectTreeToRun(project, blocks);
 
   const run = (...args: readonly string[]) => runAsUser(project, process.execPath, TSX, ...args);
+  const [, output] = /\$ npx tsx first\.mts\n([^`]+)/.exec(readme) ?? [];
+  expect(await run("first.mts")).toEqual({ stdout: output, stderr: "" });
   expect((await run("--test", "pump.test.mts")).stdout).toMatch(/ pass [1-9]\d*\n. fail 0\n/);
   const machines = join(project, "machines.mts");
   await writeFile(machines, (await readFile(machines, "utf8")).replace("exit: sendParent", "entry: sendParent"));
