@@ -11,11 +11,11 @@ export function missedIn(rows: readonly Row[]): readonly Row[] {
   return rows.filter(({ met }) => met === false);
 }
 
-/** The row's goal in words: "at least 0.6 × pg-boss". */
-export function goalOf({ goal, unit, against }: Row): string {
+/** The row's goal in words: "at least 0.6 × pg-boss". `labels` has the page's names for variants. */
+export function goalOf({ goal, unit, against }: Row, labels: ReadonlyMap<string | undefined, string>): string {
   const [of, is, limit] = (goal ?? "").split(" ");
   const bound = is === ">=" ? "at least" : "at most";
-  if (of === "ratio") return `${bound} ${limit} × ${against}`;
+  if (of === "ratio") return `${bound} ${limit} × ${labels.get(against ?? "") ?? against}`;
   return `${bound} ${withUnit({ value: Number(limit), unit })}`;
 }
 

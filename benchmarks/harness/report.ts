@@ -94,10 +94,11 @@ function toCells([label, own, others = {}]: Figure, rows: readonly Row[]): reado
     const [found] = rowsOf(wanted);
     return found === undefined ? [] : [`${other}: ${withUnit(found)}`];
   });
+  const labels = new Map(Object.entries(others).map(([other, wanted]) => [rowsOf(wanted)[0]?.variant, other]));
   const missedByOthers = Object.entries(others).flatMap(([other, wanted]) =>
-    missedIn(rowsOf(wanted)).map((each) => `${other}: ${goalOf(each)}`),
+    missedIn(rowsOf(wanted)).map((each) => `${other}: ${goalOf(each, labels)}`),
   );
-  const missed = [...missedIn(rowsOf(own)).map(goalOf), ...missedByOthers];
+  const missed = [...missedIn(rowsOf(own)).map((each) => goalOf(each, labels)), ...missedByOthers];
   const range = row.min === row.max ? "" : ` (${readable(row.min)}–${readable(row.max)})`;
   return [[label, withUnit(row) + range, compared.join("; "), missed.join("; ")]];
 }

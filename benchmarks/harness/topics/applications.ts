@@ -42,7 +42,6 @@ export const APPLICATIONS: Topic = {
           "10 kB task, bytes from the database",
           named("3 replicas"),
         ),
-        ofStartApp("From a commit to its task's handler, p50", "commit to handler, p50"),
         compared("Actor events, 250 in flight", "PostgreSQL, 2 replicas", "actor events", {
           "with NATS": "NATS, 2 replicas",
           "5 replicas": "PostgreSQL, 5 replicas",
@@ -75,7 +74,6 @@ export const APPLICATIONS: Topic = {
             named("bare"),
           ),
         ),
-        ["Heap of an idle connection", "gateway, idle, heap per connection"],
       ],
     },
     {
@@ -105,11 +103,9 @@ export const APPLICATIONS: Topic = {
       method:
         "A proxy delays PostgreSQL. Multiply the trips by your round-trip time. Single calls often take a trip more.",
       figures: [
-        ofDistance("Event to another replica", "event"),
         ofDistance("Ten workflow steps", "steps", "DBOS"),
         ofDistance("`tasks.create`", "create", "pg-boss", "Graphile Worker"),
         ofDistance("The same, 20 a second", "steady-create", "pg-boss"),
-        ofDistance("A task until its result", "result"),
         ofDistance("A restart", "start", "DBOS", "pg-boss", "Graphile Worker"),
         [
           "Read by each of 2 idle replicas",

@@ -1,5 +1,5 @@
 /** The performance page on calls, long backlogs and overload. */
-import { GROWTH, WORKLOADS } from "../../growth/workloads.js";
+import { GROWTH } from "../../growth/workloads.js";
 import { goodputCase, toCurve } from "../../overload/curve.js";
 import { compared, type Figure, named, type Topic } from "./topic.js";
 
@@ -13,9 +13,16 @@ function ofCommands(label: string, reading: string): Figure {
   return compared(label, "node.command()", reading, CALL_PEERS);
 }
 
-function ofGrowth({ label }: { readonly label: string }): Figure {
-  return [label.replace(/^./, (first) => first.toUpperCase()), `${label}, ${GROWTH}`];
-}
+/** Labels for readers, and the workloads that they stand for. */
+const GROWING = {
+  "A call in a handler's queue": "a call, by calls in the handler's queue",
+  'A call with `onOverload: "wait"`': "a call, by callers that wait for capacity",
+  "An event for a machine that many callers await": "a machine's event, by callers that wait for a state",
+  "An event for one busy durable actor": "an event to one durable actor, by callers",
+  "A task whose result is awaited": "a task, by callers that await a result",
+  "A workflow run on a folder": "a run on a folder, by runs that are awaited at once",
+  "A write to a store with many watches": "a write to the store, by watches",
+};
 
 export const CALLS: Topic = {
   title: "Calls",
@@ -74,8 +81,8 @@ export const CALLS: Topic = {
       answer:
         "Mostly a little, and less than twice as much. But a workflow run costs about three times as much once it has to wait in the queue, beyond `runsMax`.",
       method:
-        "Each row divides an item's CPU time at a large size by that at a tenth of it, and says what that size counts. The small size is measured last, so warm-up cannot improve the figure. Transport and storage are in memory unless a row names a storage.",
-      figures: WORKLOADS.map(ofGrowth),
+        "A figure is an item's CPU time among thousands, divided by that among a tenth as many. Eleven further workloads stay below 1.6.",
+      figures: Object.entries(GROWING).map(([label, workload]) => [label, `${workload}, ${GROWTH}`]),
     },
   ],
 };
@@ -104,7 +111,6 @@ export const OVERLOAD: Topic = {
         withDefaultOptions("Default options: handlers that await and then compute", "await and compute"),
         withDefaultOptions("Default options: handlers that obey their signal", "obey their signal"),
         compared("Calls through three levels", "three levels", goodputCase(5), SIZED_PEERS),
-        compared("The same with random durations", "varying durations", goodputCase(5)),
         compared(
           "Time until a pool fails no more calls, in deadlines",
           "pool",

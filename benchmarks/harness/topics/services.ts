@@ -132,7 +132,6 @@ export const FLEETS: Topic = {
         "The sites are simulated. Bytes count both directions, without the overhead of NATS, TCP and TLS. The CPU time of tasks is measured over real NATS.",
       figures: [
         ["Bytes for a document of 230 kB at 256 kbit/s, relative to its size", "230 kB, bytes to size"],
-        ["Bytes for each of 1,000 sites when one site's document changes", "one override, bytes per site"],
         ["Devices restarted by a day offline", "offline, restarts", { "by a deploy": "deploy, restarts" }],
         ["Traffic of an idle site", "idle, default heartbeat", { "with a heartbeat of 60 s": "idle, slow heartbeat" }],
         ["The same with that heartbeat and linked tasks", "idle linked site, slow heartbeat"],

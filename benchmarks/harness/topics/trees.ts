@@ -24,6 +24,7 @@ function ofFanOut(label: string, reading: string, place = "over NATS"): Figure {
   return compared(label, `nodes ${place}`, `call to all, 10,000 children, ${reading}`, bare);
 }
 
+const FIXED = { "fixed intervals": "fixed, two may" };
 const IDLE_PARENT = "idle parent of 10,000 children over NATS";
 
 export const TREES: Topic = {
@@ -79,15 +80,20 @@ export const TREES: Topic = {
     {
       name: "heartbeats",
       answer:
-        "A third as many messages as fixed intervals that tolerate two lost beats, but no less CPU time. An idle tree of 10,000 children over NATS needs almost half a core in all.",
+        "A third as many messages as fixed intervals that tolerate two lost beats, but no less CPU time. An idle tree of 10,000 over NATS needs almost half a core.",
       method:
         "Heartbeats are counted in a simulation. Over NATS, the children run in two other processes. The figure for one process is scaled up from 2,500 links.",
       figures: [
-        ["Heartbeats on an idle link", "adaptive, simulated quiet links, heartbeats"],
+        compared("Heartbeats on an idle link", "adaptive", "simulated quiet links, heartbeats", FIXED),
         ["CPU of an idle parent of 10,000 children over NATS", `${IDLE_PARENT}, parent's CPU`],
         ["CPU of its children", `${IDLE_PARENT}, children's CPU`, { "NATS server": `${IDLE_PARENT}, server's CPU` }],
         ["Messages of that tree", `${IDLE_PARENT}, messages a second`],
-        ["CPU for 10,000 idle links in one process", "adaptive, CPU for 10,000 quiet links in one process"],
+        compared(
+          "CPU for 10,000 idle links in one process",
+          "adaptive",
+          "CPU for 10,000 quiet links in one process",
+          FIXED,
+        ),
       ],
     },
     {
