@@ -11,11 +11,12 @@ export function missedIn(rows: readonly Row[]): readonly Row[] {
   return rows.filter(({ met }) => met === false);
 }
 
-/** The row's goal in words: "at least 0.6 × pg-boss". `labels` has the page's names for variants. */
-export function goalOf({ goal, unit, against }: Row, labels: ReadonlyMap<string | undefined, string>): string {
+/** The row's goal in words: "at least 0.6 × pg-boss (is 0.38)". `labels` has the page's names for variants. */
+export function goalOf({ goal, unit, against, ratio }: Row, labels: ReadonlyMap<string | undefined, string>): string {
   const [of, is, limit] = (goal ?? "").split(" ");
   const bound = is === ">=" ? "at least" : "at most";
-  if (of === "ratio") return `${bound} ${limit} × ${labels.get(against ?? "") ?? against}`;
+  if (of === "ratio")
+    return `${bound} ${limit} × ${labels.get(against ?? "") ?? against} (is ${readable(ratio ?? Number.NaN)})`;
   return `${bound} ${withUnit({ value: Number(limit), unit })}`;
 }
 

@@ -54,7 +54,7 @@ export function toReport(results: readonly Result[]): string {
 function aboutGoals(results: readonly Result[]): string {
   const rows = results.flatMap((result) => result.rows).filter(({ met }) => met !== null);
   const count = `The results miss ${missedIn(rows).length} of the project's ${rows.length} goals.`;
-  return `${count} Each table marks its missed goals, and the text above it counts those that it leaves out. A ratio is judged run by run.`;
+  return `${count} Each table marks its missed goals, and the text above it counts the others. A ratio is judged run by run.`;
 }
 
 function toTopic({ title, benchmarks }: Topic, results: ReadonlyMap<string, Result>): readonly string[] {

@@ -76,7 +76,7 @@ describe("the performance page", () => {
       ],
     };
     const page = toReport([commands(0.1, goals)]).replaceAll(/\s+/g, " ");
-    expect(page).toContain("| Moleculer: 10,000/s | at least 3 × Moleculer |");
+    expect(page).toContain("| Moleculer: 10,000/s | at least 3 × Moleculer (is 2) |");
     expect(page).toContain("Missed goals: 1 of 2.");
   });
 

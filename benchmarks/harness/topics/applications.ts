@@ -12,7 +12,11 @@ function bothWays(peer: string, variant = peer): Record<string, string> {
 }
 
 const GRAPHILE = bothWays("Graphile Worker", "Graphile Worker without batching");
-const OTHER_KILLS = { "of a standby": "standby killed", "behind a pooler": "root killed behind a pooler" };
+const OTHER_KILLS = {
+  "of a standby": "standby killed",
+  "behind a pooler": "root killed behind a pooler",
+  frozen: "root frozen",
+};
 
 function ofDistance(label: string, reading: string, ...variants: readonly string[]): Figure {
   return compared(label, "PostgreSQL", reading, named(...variants));
@@ -24,11 +28,11 @@ export const APPLICATIONS: Topic = {
     {
       name: "app",
       answer:
-        "Workflows are several times faster than in DBOS. Tasks are slower and mostly cost more CPU time than in pg-boss and Graphile Worker, unless those get a call for each job. NATS shows no clear gain at up to five replicas.",
+        "Workflows are several times faster than in DBOS. Tasks are slower and mostly cost more CPU time than in pg-boss and Graphile Worker, but usually win if those get a call for each job. NATS shortens single calls by a third, without clearly raising throughput.",
       method:
-        'Each product has two processes, and CPU time includes PostgreSQL\'s. The replicas call `create` for each task. A peer gets 1,000 jobs in one call, or "per job" one call for each. Tuned replicas have 100 slots and a prefetch of 400, and the peers then fetch in batches. More replicas add no cores.',
+        'Each product has two processes on the same cores, and CPU time includes PostgreSQL\'s. The replicas call `create` for each task. A peer gets 1,000 jobs in one call, or "per job" one call for each. Tuned replicas have 100 slots and a prefetch of 400, and the peers then fetch in batches.',
       figures: [
-        ofStartApp("Workflow steps", "workflow steps", named("DBOS")),
+        ofStartApp("Workflow steps, two replicas", "workflow steps", named("DBOS")),
         ofStartApp("Tasks in bulk, tuned", "tasks in bulk", { ...bothWays("pg-boss"), ...bothWays("Graphile Worker") }),
         compared("Tasks in bulk, default options", DEFAULT_WORKER, "tasks in bulk"),
         ofStartApp("CPU for a task, one every 50 ms", "one task at a time, CPU per task", GRAPHILE),
@@ -65,7 +69,6 @@ export const APPLICATIONS: Topic = {
         "An actor on PostgreSQL streams a chat answer of 300 tokens. The bare servers use `node:http`, and relay with `pg` or the NATS client.",
       figures: [
         compared("Commits for one answer", "gateway", "one answer, commits", named("a commit per token")),
-        compared("Chunks delivered to 1,000 readers", "gateway", "broadcast", named("bare")),
         ...["PostgreSQL", "NATS"].map((transport) =>
           compared(
             `A chunk to another replica through ${transport}, p50`,
@@ -79,10 +82,9 @@ export const APPLICATIONS: Topic = {
     {
       name: "live",
       answer:
-        "A local event costs twice as much as in plain XState. Remote events are faster than in socket.io, but broadcasts are slower, and cost three times the CPU time. Reconnecting very many actors is expensive.",
+        "A local event costs twice as much as in plain XState. Remote events are faster than in socket.io, but broadcasts are slower, and cost three times the CPU time.",
       method: "Replicas use PostgreSQL without NATS, and socket.io its PostgreSQL adapter.",
       figures: [
-        compared("Heap of a live actor", "live actors", "heap per actor", named("XState")),
         compared("CPU for a local event", "live actors", "local event, CPU", named("XState")),
         compared("Events to another replica, 100 in flight", "live actors", "remote events, rate", {
           "socket.io": "serverSideEmitWithAck",
@@ -92,7 +94,7 @@ export const APPLICATIONS: Topic = {
         compared("The same with NATS", "rooms on NATS", "broadcasts, rate", named("socket.io on Redis")),
         compared("Their delay while the root is killed, p99", "rooms", "delay during a kill, p99", named("socket.io")),
         compared("CPU when 100,000 actors reconnect", "ten times as many", "reconnects, CPU", {
-          "10,000": "live actors",
+          "10,000 actors": "live actors",
         }),
       ],
     },
@@ -105,12 +107,12 @@ export const APPLICATIONS: Topic = {
       figures: [
         ofDistance("Ten workflow steps", "steps", "DBOS"),
         ofDistance("`tasks.create`", "create", "pg-boss", "Graphile Worker"),
-        ofDistance("The same, 20 a second", "steady-create", "pg-boss"),
+        ofDistance("`tasks.create`, 20 a second", "steady-create", "pg-boss"),
         ofDistance("A restart", "start", "DBOS", "pg-boss", "Graphile Worker"),
         [
           "Read by each of 2 idle replicas",
           "PostgreSQL, 2 idle, bytes read each",
-          { "of 16": "PostgreSQL, 16 idle, bytes read each" },
+          { sent: "PostgreSQL, 2 idle, bytes sent each", "read among 16": "PostgreSQL, 16 idle, bytes read each" },
         ],
       ],
     },

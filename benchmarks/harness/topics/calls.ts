@@ -64,15 +64,14 @@ export const CALLS: Topic = {
     {
       name: "soak",
       answer:
-        "Yes in these runs, but the margin is small. A call behind a long backlog costs about twice as much, so a service at this load can fall a second behind before it catches up.",
-      method: "Calls run for 36 seconds, in nine slices. A long run takes 30 minutes.",
+        "Yes, for 36 seconds. The margin is small: an unsaved run at 77,000 calls a second fell one second behind before it caught up.",
+      method: "Each run has nine slices.",
       figures: [
         ["Calls", "rate", { peak: "peak rate" }],
         ["Calls lost", "lost commands"],
         ["p50 in the slowest slice", "highest p50 of any slice"],
-        ["Slices with a p50 above 100 ms", "slices with a p50 above 100 ms"],
+        ["Latency, p99", "p99"],
         ["Growth of p50 from the first third to the last", "p50, last third of first"],
-        ["The same for p99", "p99, last third of first"],
         ["The same for the caller's heap", "heap of the caller, last third of first"],
       ],
     },
@@ -101,7 +100,7 @@ export const OVERLOAD: Topic = {
       answer:
         "It keeps answering at nearly its capacity, and recovers at once. With default options, it first needs time to find that capacity. Moleculer does as well if its queue is sized by hand. Workflows reach only four fifths.",
       method:
-        "Calls arrive at five times the capacity, with a deadline of 1 s. A figure is the share of the capacity that is answered in time. With default options, the first 15 s are not counted, or 3 s for handlers that obey their signal. In the other rows and the picture, the concurrency is sized by hand, and the first 4 s are not counted. A recovery of 19 deadlines means that the service did not recover.",
+        "Calls arrive at five times the capacity, with a deadline of 1 s. A figure is the share of the capacity that is answered in time. With default options, the first 15 s are not counted. In the other rows and the picture, the concurrency is sized by hand, and the first 4 s are not counted. A recovery of 19 deadlines means that the service did not recover.",
       picture: {
         description: "Answers in time against the offered load, with a concurrency sized by hand",
         draw: toCurve,
@@ -109,15 +108,8 @@ export const OVERLOAD: Topic = {
       figures: [
         withDefaultOptions("Default options: handlers that share ten connections", "shared connections"),
         withDefaultOptions("Default options: handlers that await and then compute", "await and compute"),
-        withDefaultOptions("Default options: handlers that obey their signal", "obey their signal"),
         compared("Calls through three levels", "three levels", goodputCase(5), SIZED_PEERS),
-        compared(
-          "Time until a pool fails no more calls, in deadlines",
-          "pool",
-          "load 5, recovery to deadline",
-          SIZED_PEERS,
-        ),
-        compared("One busy actor", "hot actor", goodputCase(5)),
+        compared("Recovery of a pool afterwards, in deadlines", "pool", "load 5, recovery to deadline", SIZED_PEERS),
         [
           "Workflow runs, at three times the capacity",
           `workflows, ${goodputCase(3)}`,

@@ -27,9 +27,8 @@ export const WORK: Topic = {
       method: "Each run has ten empty steps, and 100 runs are in flight. pg-boss is driven in batches.",
       figures: [
         compared("Steps in a chain, in PostgreSQL", "PostgreSQL", "chains", named("DBOS", "pg-boss")),
-        ["The same in the root's store", "store, chains"],
         ["Slowdown of other runs beside a wide one", "PostgreSQL, other runs' p50 meanwhile"],
-        ["The same in the root's store, with `maxParallel: 100`", "store, other runs' p50 meanwhile, maxParallel 100"],
+        ["The same in the tree's store, with `maxParallel: 100`", "store, other runs' p50 meanwhile, maxParallel 100"],
         ["Duration of a real graph, relative to the best schedule", "PostgreSQL, makespan of the packages"],
       ],
     },
@@ -48,11 +47,11 @@ export const WORK: Topic = {
           "50 kB contexts, 64 in flight, rate",
           BY_HAND,
         ),
-        compared("Events over NATS, 64 in flight", "over NATS", "64 in flight, rate", named("Restate")),
         compared("Tasks that actors invoke", "invoking a task", "256 in flight, to the applied result", named("DBOS")),
         compared("Memory with many sleeping actors", "many sleeping", "the host's memory", {
           "with a tenth": "few sleeping",
         }),
+        ["Peak memory with 100,000 queued messages", "long backlog, the host's peak memory"],
         ["Longest call in a rolling deploy", "rolling deploy, longest call"],
       ],
     },
@@ -74,7 +73,7 @@ export const RECIPES: Topic = {
     {
       name: "recipes",
       answer:
-        "Ten items in a task divide its cost by nine. Corking raises the rate of many broadcasts, and makes a single one cost more.",
+        "Ten items in a task divide its cost by nine. Corking, which batches a socket's writes, raises the rate of many broadcasts, and makes a single one cost more.",
       method:
         "One replica runs empty tasks, and CPU time includes PostgreSQL's. Broadcasts go to rooms of 25 WebSockets.",
       figures: [
@@ -109,12 +108,14 @@ export const LOCKS: Topic = {
     },
     {
       name: "consensus",
-      answer: "A single commit takes as long as in etcd. Many commits and a failover are faster.",
+      answer:
+        "A single commit takes as long as in etcd, and many are faster. But etcd has a remote client, and longer election timeouts.",
       method: "Three members store values of 256 bytes, and each commit waits for two disks.",
       figures: [
         compared("Changes, one at a time", "Raft decisions", "1 in flight, rate", named("etcd")),
         compared("Changes, 128 in flight", "Raft decisions", "128 in flight, rate", named("etcd")),
         compared("From the leader's kill to the next commit, p50", "Raft", "kill to first commit, p50", named("etcd")),
+        ["Until the next root serves", "Raft, kill to the next holder's first decision, p50"],
         ["CPU of three idle members with 1,000 logs", "1,000 idle logs, CPU of all three"],
       ],
     },
@@ -127,7 +128,7 @@ export const FLEETS: Topic = {
     {
       name: "fleet",
       answer:
-        "A document crosses a slow link once, and no outage or deploy restarts a device. Confinement adds a fifth to the CPU time. A linked task costs nearly twice a plain one.",
+        "A document crosses a slow link once, and no outage or deploy restarts a device. Confinement adds a fifth to the CPU time. A task that is passed to a site's queue (linked) costs nearly twice a plain one.",
       method:
         "The sites are simulated. Bytes count both directions, without the overhead of NATS, TCP and TLS. The CPU time of tasks is measured over real NATS.",
       figures: [

@@ -33,7 +33,7 @@ export const TREES: Topic = {
     {
       name: "supervision",
       answer:
-        "Far more than in OTP: four times the memory, and from five to about seventy times the CPU time. A child costs no more among 100,000 than among 10,000. A child with a machine needs more memory still.",
+        "Far more than in OTP: 4 to 11 times the memory, and 5 to 95 times the CPU time. The highest figures are those of children with a machine. A child costs no more among 100,000.",
       method:
         "The children run in their supervisor's process, and have no machine unless a row says so. OTP runs `gen_server`s on one scheduler. XState's `spawn` supervises nothing. Times are the CPU time of the whole process.",
       figures: [
@@ -49,7 +49,7 @@ export const TREES: Topic = {
         ofMachineNodes("Its heap after 120 events", "heap after 120 events"),
         ofMachineNodes("An event from its parent's machine", "sendToNode to each"),
         [
-          "Longest block of the event loop while a machine's 10,000 children start",
+          "Longest block of the event loop while 10,000 listed children start, which takes 12 s",
           "one list, 10,000 children, longest block",
         ],
       ],
@@ -66,8 +66,7 @@ export const TREES: Topic = {
     },
     {
       name: "fanout",
-      answer:
-        "Little more than one message. Among 10,000 children, an answer takes three times the CPU time of bare nodes, and among 1,000 one and a half times.",
+      answer: "Little more than one message. An answer takes about three times the CPU time of bare nodes.",
       method:
         "A parent calls all of its children twenty times. Bare nodes exchange the same calls and answers without heartbeats, recovery or validation. The NATS server counts the messages, and its CPU time is included.",
       figures: [
@@ -107,6 +106,7 @@ export const TREES: Topic = {
         ofDetection("From a kill to declared death, p99", `${QUIET}: kill to dead, p99`),
         ofDetection("The same with 20% loss and 6 s pauses", `${HOSTILE}: kill to dead, p99`),
         ofDetection("Live children declared dead under those faults", `${HOSTILE}: false deaths`),
+        ['The same with 5 s pauses and the preset `"fast"`', `fractal-tree, fast, ${PAUSED}: false deaths`],
         ofDetection("Live children suspected, with 5 s pauses", `${PAUSED}: false suspicions`),
         ["Recovery of a killed child process, p99", "process, kill to SYNCHRONIZED, p99"],
       ],
