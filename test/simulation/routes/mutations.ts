@@ -55,7 +55,7 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
     "waits-for-parent",
     "a member that waits to hear from its parent keeps its direct calls",
     edit("handlers/executor.ts", "call.isDirect === true && !this.#port.mayStart(nowMs)", "false"),
-    edit("handlers/handler-queue.ts", "return this.#refuseDirect(this.#waiting.values());", "return;"),
+    edit("handlers/handler-queue.ts", "this.#refuseDirect(this.#waiting.values());", ""),
   ),
   known(
     "passes-strict-rule",
