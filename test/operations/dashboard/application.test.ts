@@ -69,7 +69,7 @@ async function causeTrouble(app: App): Promise<void> {
   await app.schedules.pause("monthly-report");
 }
 
-const follow = (name: string | RegExp) => stage.page.getByRole("link", { name }).click();
+const follow = (name: string | RegExp) => stage.press(stage.page.getByRole("link", { name }));
 const menuEntries = () => stage.page.locator(".side nav a:visible").allInnerTexts();
 const litEntry = () => stage.page.locator(".side [aria-current=page]").innerText();
 

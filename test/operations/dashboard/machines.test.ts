@@ -47,7 +47,7 @@ async function post(action: string, params: object, token = TOKEN): Promise<numb
 
 test("a machine node shows its active states, timers and events, and takes an event from the form", async () => {
   await stage.open(`node/${PATH}`);
-  await stage.page.getByRole("link", { name: "Its statechart" }).click();
+  await stage.press(stage.page.getByRole("link", { name: "Its statechart" }));
   await expect.poll(litStates).toEqual(["idle"]);
   await fillEvent("start", "{ speed: 3 }");
   await stage.page.locator("dialog .primary").click();
@@ -141,7 +141,7 @@ test("an actor shows its timer, and takes an event from the form", async () => {
 
 test("a paused actor says why, and is resumed", async () => {
   await stage.open("machines");
-  await stage.page.getByRole("link", { name: "1 paused" }).click();
+  await stage.press(stage.page.getByRole("link", { name: "1 paused" }));
   await stage.page.getByRole("link", { name: "o-10" }).click();
   await stage.sees(/An invoked actor kept failing.*the printer is out of labels/s, "Why it is paused");
   expect(await stage.page.getByRole("button", { name: "Send event" }).isDisabled()).toBe(true);
@@ -171,9 +171,9 @@ test("an actor's history is stepped through on its statechart, and follows the r
   await orders.create("a-1", { id: "a-1" });
   await Promise.all(Array.from({ length: 24 }, () => orders.send("a-1", { type: "<b>note</b>" })));
   await orders.send("a-1", { type: "pay", cents: 500, password: "hunter2" });
-  const press = (name: string) => stage.page.getByRole("button", { name, exact: true }).click();
+  const press = (name: string) => stage.press(stage.page.getByRole("button", { name, exact: true }));
   await stage.open("actor/a-1?kind=audited");
-  await stage.page.getByRole("link", { name: "History" }).click();
+  await stage.press(stage.page.getByRole("link", { name: "History" }));
   await stage.sees(/26.*caller.*pay.*paid\.packing.*"cents": 500.*"password": "\[hidden\]"/s, "Step");
   await expect.poll(litStates).toEqual(["paid", "paid.packing"]);
   await press("Previous step");
@@ -232,7 +232,7 @@ test("actors are filtered by their index, and migrated, resumed and deleted in b
   await first.stop();
   await using _ = await hosts.host([kindOf("2")], { state });
   isDown = false;
-  const press = (name: string) => stage.page.locator("main").getByRole("button", { name }).click();
+  const press = (name: string) => stage.press(stage.page.locator("main").getByRole("button", { name }));
   const filterBy = async (index: string): Promise<void> => {
     await stage.page.getByLabel("Filter by index").fill(index);
     await stage.page.keyboard.press("Enter");

@@ -23,7 +23,7 @@ function flows(): Workflows {
 }
 
 const press = (label: string, within = "main") =>
-  stage.page.locator(within).getByRole("button", { name: label, exact: true }).first().click();
+  stage.press(stage.page.locator(within).getByRole("button", { name: label, exact: true }).first());
 
 async function act(label: string, within?: string): Promise<string> {
   await press(label, within);

@@ -1,6 +1,6 @@
 /** Real Chromium before the dashboard of a tree over a real NATS server: under a base path, and with the strict policy. */
 import axe from "axe-core";
-import type { Page } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
 import { dashboard, type DashboardOptions } from "../../../src/dashboard.js";
 import { listen } from "../../../src/operations/dashboard/listen.js";
@@ -62,6 +62,12 @@ export class Stage {
   async sees(text: string | RegExp, card?: string): Promise<void> {
     const part = this.page.locator(card === undefined ? "main" : `section[aria-label="${card}"]`);
     await expect.poll(() => part.innerText(), { interval: 50 }).toMatch(text);
+  }
+
+  /** Presses a button or link by key. A reading can move it between mouse down and mouse up, which loses a click. */
+  async press(target: Locator): Promise<void> {
+    await target.click({ trial: true });
+    await target.press("Enter");
   }
 
   /** Presses the button of the open dialog, waits for its answer, and closes it. */
