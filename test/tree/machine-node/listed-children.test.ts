@@ -261,7 +261,63 @@ it("starts a long list in slices, and a called child with the first slice", asyn
   expect(lives).toHaveLength(200);
 });
 
+it.each(["one_for_one", "rest_for_one"] as const)(
+  "terminates a child of a long list before its slice has come, under %s",
+  async (strategy) => {
+    const { hq, list, lives, outcome, world } = await lister({}, puppet({ list: [] }), strategy);
+    const ids = Array.from({ length: 200 }, (_, index) => `c${index}`);
+    let terminated!: Promise<unknown>;
+    const off = hq.on("supervision.decided", () => {
+      off();
+      terminated = Promise.resolve().then(() => hq.terminateChild("c150"));
+    });
+    await list(named(...ids));
+    expect(await outcome(terminated)).toBeUndefined();
+    await world.run(1_000);
+    const running = hq.whichChildren().filter(({ state }) => state === "running");
+    expect(running.map(({ id }) => id)).toEqual(ids.filter((id) => id !== "c150"));
+    expect(lives).toContain("start c199");
+  },
+);
+
+it("lets a caller read a machine below a listed child that still waits for another child", async () => {
+  const { world, logger, add } = stage();
+  const top = world.process("top", (here) => {
+    const start = ({ path, transport }: { path: string; transport: never }) =>
+      createNode({ path, transport, clock: here.clock, logger, children: [{ id: "here" }, { id: "absent" }] });
+    const supervision = { template: { start: start as never } };
+    const machineOptions = { children: () => [{ id: "room" }] };
+    return createNode({ path: "top", ...here, logger, machine: createMachine({}), machineOptions, supervision });
+  });
+  add("top.room.here", { machine: createMachine({ initial: "seated", states: { seated: {} } }) });
+  await world.run(2_000);
+  const read = machineAt(top, "top.room.here").get({ timeoutMs: 1_000 });
+  const value = read.then(({ value }) => value).catch(({ code }) => code);
+  await world.run(1_500);
+  expect(await value).toBe("seated");
+});
+
 describe("args that replace a child at each step", () => {
+  it("lose no event of a burst if they differ only in a new copy of a function", async () => {
+    const children = () => [{ id: "a", args: { on: { weight: () => {} } } }];
+    const { lives, steps, logged } = await lister({ children });
+    await steps([1, 2, 3].map((count) => ({ context: { count }, ...PING })));
+    expect(lives.filter((line) => line.startsWith("ping"))).toHaveLength(3);
+    expect(logged("machine.dropped")).toEqual([]);
+  });
+
+  it.each([
+    ["a value", { round: 1, done: (): void => {} }, { round: 2, done: (): void => {} }],
+    ["the code of a function", { done: (): number => 1 }, { done: (): number => 2 }],
+  ])("pass no event to a successor that differs in %s", async (_, first, second) => {
+    const children = ({ context }: { context: { count?: number } }) =>
+      context.count === undefined ? [] : [{ id: "a", args: context.count === 1 ? first : second }];
+    const { lives, steps, logged } = await lister({ children });
+    await steps([{ context: { count: 1 }, ...PING }, { context: { count: 2 } }]);
+    expect(lives.filter((line) => line.startsWith("ping"))).toEqual([]);
+    expect(logged("machine.dropped")).toHaveLength(1);
+  });
+
   async function warningsFor(argsOf: (count: number) => unknown, pauseMs = 1_000) {
     const children = ({ context }: { context: { count?: number } }) => [{ id: "a", args: argsOf(context.count ?? 0) }];
     const { steps, logged } = await lister({ children });

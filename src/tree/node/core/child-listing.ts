@@ -6,6 +6,8 @@ export interface ChildListing {
   readonly calls: ListedCallGate;
   /** The node at this path has finished, has lost its session, or is being terminated. */
   ending(path: string): void;
+  /** Starts this child now, if it is listed and only waits for its slice of a long list. */
+  startEarly(id: string): void;
 }
 
 /** Keeps each call with the listed child that it is for. A `target` is a path below the node. */

@@ -8,6 +8,7 @@ import { assertDynamicChild } from "../options/child-options.js";
 
 /** An index costs about as much as this many searches. */
 const SEARCHES_MAX = 16;
+const COMPARED_DEPTH_MAX = 8;
 
 type UncheckedEntry = ListEntry | null | undefined;
 
@@ -85,6 +86,28 @@ function checkEntry(given: unknown): ListEntry {
 /** Most args are flat, and a deep comparison of hundreds would take a millisecond at each step. */
 export function areEqual(one: unknown, other: unknown): boolean {
   return Object.is(one, other) || isFlatCopy(one, other) || isDeepStrictEqual(one, other);
+}
+
+interface Difference {
+  /** For example `args.onWeight`. */
+  readonly field: string;
+  readonly values: readonly unknown[];
+}
+
+export function differences(one: unknown, other: unknown, field = "args", depth = 0): readonly Difference[] {
+  if (areEqual(one, other)) return [];
+  if (!isPlain(one) || !isPlain(other) || depth === COMPARED_DEPTH_MAX) return [{ field, values: [one, other] }];
+  const keys = Object.keys({ ...one, ...other });
+  return keys.flatMap((key) => differences(one[key], other[key], `${field}.${key}`, depth + 1));
+}
+
+/** Whether args are equal but for new copies of a function, as an inline callback makes at each step. */
+export function areAlike(one: unknown, other: unknown): boolean {
+  return differences(one, other).every(({ values }) => haveSameCode(values));
+}
+
+function haveSameCode([one, other]: readonly unknown[]): boolean {
+  return typeof one === "function" && typeof other === "function" && String(one) === String(other);
 }
 
 function isFlatCopy(one: unknown, other: unknown): boolean {

@@ -6,6 +6,8 @@
  * LCH3. A child that leaves the list or is replaced first gets the events that wait for it, for up to a second.
  * LCH4. A long list starts in slices, in its order, because children restart and stop by that order. Under `one_for_one`,
  *       each slice is followed by one of the children for which calls or events wait.
+ * LCH5. Until an entry starts, a new copy of a function in its `args` makes no new addressee. Otherwise an inline
+ *       callback would drop all events of a burst but the last.
  */
 import { ChildList, type ListEntry } from "../../../../machines/supervision/child-list.js";
 import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
@@ -14,7 +16,7 @@ import { list } from "../../../base/option-checks.js";
 import { untilTrue } from "../ending/shutdown.js";
 import type { NodeRuntime } from "../runtime.js";
 import { Addressee } from "./addressee.js";
-import { areEqual, changedIds, EntryFinder, readEntries } from "./list-entries.js";
+import { areAlike, areEqual, changedIds, EntryFinder, readEntries } from "./list-entries.js";
 import { UnstableArgs } from "./unstable-args.js";
 
 const LAST_EVENTS_MS = 1_000;
@@ -78,7 +80,7 @@ export class ListedChildren {
     const awaited = this.#awaited.get(id);
     if (entry === undefined || this.#rejections.has(id)) return awaited ?? this.#started.get(id);
     if (this.#list.isStarted(entry)) return this.#started.get(id);
-    if (awaited !== undefined && areEqual(awaited.args, entry.args)) return awaited;
+    if (awaited !== undefined && areAlike(awaited.args, entry.args)) return awaited; // LCH5
     const addressee = new Addressee(id, entry.args);
     this.#awaited.set(id, addressee);
     awaited?.become("gone");
@@ -129,6 +131,17 @@ export class ListedChildren {
     if (errors.length > 1) throw new AggregateError(errors, `${textOf(errors[0])} (and ${errors.length - 1} more)`);
   }
 
+  /** Starts an entry that waits for its slice, after those before it if their order matters (LCH4). */
+  startEarly(id: string): void {
+    if (this.#list.entry(id) === undefined || this.#started.has(id) || this.#rejections.has(id)) return;
+    const rejected: string[] = [];
+    for (const entry of this.#list.takeStartable(this.#mayReorder ? [id] : undefined)) {
+      if (!this.#start(entry)) rejected.push(entry.id);
+      if (entry.id === id) break;
+    }
+    for (const each of rejected) this.#list.rejected(each);
+  }
+
   /** Stops all listed children. */
   clear(): void {
     this.follow(() => []);
@@ -172,7 +185,7 @@ export class ListedChildren {
   /** A later step may have removed or changed an entry before it could start. */
   #isListed({ id, args }: Addressee): boolean {
     const entry = this.#list.entry(id);
-    return entry !== undefined && !this.#list.isStarted(entry) && areEqual(entry.args, args);
+    return entry !== undefined && !this.#list.isStarted(entry) && areAlike(entry.args, args); // LCH5
   }
 
   #dismissAwaited(isDismissed: (addressee: Addressee) => boolean): void {
@@ -181,12 +194,15 @@ export class ListedChildren {
     for (const addressee of dismissed) addressee.become("gone");
   }
 
+  get #mayReorder(): boolean {
+    return this.#port.runtime.core.options.supervision.strategy === "one_for_one";
+  }
+
   /** LCH4 */
   #startNext(): void {
     const rejected: string[] = [];
     const isFull = this.#startSlice(this.#list.takeStartable(), rejected);
-    const mayReorder = this.#port.runtime.core.options.supervision.strategy === "one_for_one";
-    if (isFull && mayReorder) this.#startSlice(this.#list.takeStartable(this.#awaitedIds()), rejected);
+    if (isFull && this.#mayReorder) this.#startSlice(this.#list.takeStartable(this.#awaitedIds()), rejected);
     for (const id of rejected) this.#list.rejected(id);
     if (isFull) this.#port.scheduleSlice();
   }

@@ -89,8 +89,14 @@ export class Projections {
     core.listing = {
       calls: new ListedCalls(core, (id) => this.addresseeOf(id)),
       ending: (path) => listed.ending(pathBelow(core.path, path) ?? ""),
+      startEarly: (id) => this.#startEarly(id),
     };
     return listed;
+  }
+
+  #startEarly(id: string): void {
+    const snapshot = this.#snapshot;
+    if (snapshot !== null && this.#mayList(snapshot) && this.#runtime.isRunning) this.#listed?.startEarly(id);
   }
 
   stepped(snapshot: AnyMachineSnapshot): void {

@@ -7,17 +7,10 @@
  */
 import type { ListEntry } from "../../../../machines/supervision/child-list.js";
 import type { NodeCore } from "../core/core.js";
-import { areEqual, isPlain } from "./list-entries.js";
+import { differences } from "./list-entries.js";
 
 const REPLACEMENTS_MAX = 10;
 const PERIOD_MS = 60_000;
-const COMPARED_DEPTH_MAX = 8;
-
-interface Difference {
-  /** For example `args.onWeight`. */
-  readonly field: string;
-  readonly values: readonly unknown[];
-}
 
 export class UnstableArgs {
   readonly #core: NodeCore;
@@ -70,13 +63,6 @@ function unstableCause(args: unknown, repeated: ListEntry | undefined): string |
   if (first === undefined) return null;
   const kind = typeof first.values[0] === "function" ? "function" : "value";
   return `machineOptions.children makes a new ${kind} for ${first.field} each time`;
-}
-
-function differences(one: unknown, other: unknown, field = "args", depth = 0): readonly Difference[] {
-  if (areEqual(one, other)) return [];
-  if (!isPlain(one) || !isPlain(other) || depth === COMPARED_DEPTH_MAX) return [{ field, values: [one, other] }];
-  const keys = Object.keys({ ...one, ...other });
-  return keys.flatMap((key) => differences(one[key], other[key], `${field}.${key}`, depth + 1));
 }
 
 /** Milliseconds since 1970, or NaN. A small number is more likely a counter, whatever a simulated clock says. */

@@ -91,8 +91,15 @@ export class BuiltInLane implements Way, DeadlinesPort {
 
   submit(call: OutgoingCall, target: string): void {
     const { listing } = this.#port.core;
-    if (listing === null || call.content.name !== FOLLOW_MACHINE) this.#route(call, target);
-    else listing.calls.submit(call, target, () => this.#route(call, target));
+    const mayWait = listing !== null && call.content.name === FOLLOW_MACHINE && !this.#isBelowOpenChild(target);
+    if (mayWait) listing.calls.submit(call, target, () => this.#route(call, target));
+    else this.#route(call, target);
+  }
+
+  /** A machine there may already run while the child itself is still starting. */
+  #isBelowOpenChild(target: string): boolean {
+    const { childId, rest } = splitTarget(target);
+    return rest !== "" && this.#port.children.get(childId)?.isOpen === true;
   }
 
   #route(call: OutgoingCall, target: string): void {
