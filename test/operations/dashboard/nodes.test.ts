@@ -12,7 +12,7 @@ const MARKUP = '<img src=x onerror="alert(1)">';
 const stage = new Stage();
 const work = new AbortController();
 
-const names = () => stage.page.locator("[role=row] a").allInnerTexts();
+const names = () => stage.page.locator("[role=row] a").allTextContents();
 const button = (name: string) => stage.page.locator(`main button:text-is("${name}")`);
 const litState = () => stage.page.locator(".statechart g.lit text").textContent();
 

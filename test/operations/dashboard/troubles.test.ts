@@ -49,7 +49,7 @@ async function show(node: Node): Promise<AsyncDisposable> {
   return server;
 }
 
-const names = () => stage.page.locator("[role=row] a").allInnerTexts();
+const names = () => stage.page.locator("[role=row] a").allTextContents();
 const menu = async () => (await stage.page.locator(".side nav").innerText()).replaceAll(/\s/g, "");
 
 test("a plain tree shows machines' states and troubles as text, and has no screens of services in its menu", async () => {
