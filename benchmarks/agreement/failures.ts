@@ -41,10 +41,7 @@ export async function takeovers(setting: Setting): Promise<Run> {
   };
   return async () => [
     { case: "resigned", unit: "ms", value: await replace((former) => former.ask({})) },
-    // The successor of a killed root waits for seconds.
-    ...(setting.length === "smoke"
-      ? []
-      : [{ case: "killed", unit: "ms", value: await replace((former) => former.kill()) }]),
+    { case: "killed", unit: "ms", value: await replace((former) => former.kill()) },
   ];
 }
 
