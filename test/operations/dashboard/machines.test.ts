@@ -72,6 +72,12 @@ test("a machine node shows its active states, timers and events, and takes an ev
   await stage.sees(/sorter-1 has processed start/);
 });
 
+test("the tree shows each machine's state in its node's row", async () => {
+  await stage.open("tree?closed=shop.billing+shop.catalog+shop.orders");
+  await stage.sees(/sorter-1\s+Synchronized\s+running\.belt\.jammed.*sorter-2\s+Synchronized\s+idle/s);
+  await stage.look("tree");
+});
+
 test("the list counts machine nodes by state, and filters by path", async () => {
   await stage.open("machines");
   await stage.sees(/sorter.*idle: 2.*running\.belt\.jammed, running\.scanner\.ready: 1/s, "Machine nodes by state");

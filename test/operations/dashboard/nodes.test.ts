@@ -54,7 +54,7 @@ test("list and map follow load, restarts and failures", async () => {
   payouts.fail("the bank refuses our key");
   await stage.sees(/Impaired\s+1\s+Down\s+1\s+Restarts\s+2\s+Calls running\s+10\s+Calls queued\s+7/);
   expect(await page.locator(".map .bad title").textContent()).toContain("shop.billing.payouts");
-  await stage.look("tree");
+  await stage.look("tree-without-machines");
 });
 
 test("filter, order and folds are in the link, and keys lead to a node", async () => {
