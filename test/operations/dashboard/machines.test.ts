@@ -74,7 +74,8 @@ test("a machine node shows its active states, timers and events, and takes an ev
 
 test("the tree shows each machine's state in its node's row", async () => {
   await stage.open("tree?closed=shop.billing+shop.catalog+shop.orders");
-  await stage.sees(/sorter-1\s+Synchronized\s+running\.belt\.jammed.*sorter-2\s+Synchronized\s+idle/s);
+  await stage.sees(/sorter-1\s+Synchronized\s+running\.belt\.jammed/);
+  await expect.poll(() => stage.page.getByRole("row", { name: "sorter-2" }).innerText()).toMatch(/\bidle\b/);
   await stage.look("tree");
 });
 

@@ -292,7 +292,7 @@ it("lets a caller read a machine below a listed child that still waits for anoth
   add("top.room.here", { machine: createMachine({ initial: "seated", states: { seated: {} } }) });
   await world.run(2_000);
   const read = machineAt(top, "top.room.here").get({ timeoutMs: 1_000 });
-  const value = read.then(({ value }) => value).catch(({ code }) => code);
+  const value = read.then((view) => view.value).catch(({ code }) => code);
   await world.run(1_500);
   expect(await value).toBe("seated");
 });
