@@ -297,6 +297,22 @@ it("lets a caller read a machine below a listed child that still waits for anoth
   expect(await value).toBe("seated");
 });
 
+it("does not let a caller read a machine below the predecessor of a listed child", async () => {
+  const { world, logger } = stage();
+  const seat = createMachine({ context: ({ input }) => ({ list: input }) });
+  const children = ({ context }: { context: { list: unknown } }) => [{ id: "a", args: context.list }];
+  const template = { machine: seat, machineOptions: { children }, supervision: { template: { machine: seat } } };
+  const options = { machine: puppet({ list: 1 }), machineOptions: { children }, supervision: { template } };
+  const top = world.process("top", (here) => createNode({ path: "top", ...here, logger, ...options } as never));
+  await world.run(1_000);
+  // The predecessor stays until it has got its last event.
+  void machineAt(top, "top").send({ type: "step", ...PING, to: "a.a" });
+  const replaced = machineAt(top, "top").send({ type: "step", context: { list: 2 } });
+  const read = replaced.then(() => machineAt(top, "top.a.a").get());
+  await world.run(3_000);
+  expect((await read).context).toEqual({ list: 2 });
+});
+
 describe("args that replace a child at each step", () => {
   it("lose no event of a burst if they differ only in a new copy of a function", async () => {
     const children = () => [{ id: "a", args: { on: { weight: () => {} } } }];

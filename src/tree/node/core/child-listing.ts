@@ -8,6 +8,8 @@ export interface ChildListing {
   ending(path: string): void;
   /** Starts this child now, if it is listed and only waits for its slice of a long list. */
   startEarly(id: string): void;
+  /** Whether the entry with this id has not been started, so that a link of that id is its predecessor's. */
+  isAwaited(id: string): boolean;
 }
 
 /** Keeps each call with the listed child that it is for. A `target` is a path below the node. */

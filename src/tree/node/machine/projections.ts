@@ -90,6 +90,7 @@ export class Projections {
       calls: new ListedCalls(core, (id) => this.addresseeOf(id)),
       ending: (path) => listed.ending(pathBelow(core.path, path) ?? ""),
       startEarly: (id) => this.#startEarly(id),
+      isAwaited: (id) => this.addresseeOf(id) !== listed.startedAddressee(id),
     };
     return listed;
   }

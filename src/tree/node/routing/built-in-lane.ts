@@ -99,7 +99,8 @@ export class BuiltInLane implements Way, DeadlinesPort {
   /** A machine there may already run while the child itself is still starting. */
   #isBelowOpenChild(target: string): boolean {
     const { childId, rest } = splitTarget(target);
-    return rest !== "" && this.#port.children.get(childId)?.isOpen === true;
+    const { children, core } = this.#port;
+    return rest !== "" && children.get(childId)?.isOpen === true && core.listing?.isAwaited(childId) === false;
   }
 
   #route(call: OutgoingCall, target: string): void {
