@@ -98,7 +98,7 @@ export class TurnOrder {
     const isStop = isActive(child) && child.state !== "stopping" && (!child.wanted || child.cycling);
     if (isStop) this.#toStop.add(child);
     else this.#toStop.delete(child);
-    if (child.wanted && !isActive(child) && !this.isHalted) this.#toStart.add(child);
+    if (child.wanted && !isActive(child) && !child.isHeld && !this.isHalted) this.#toStart.add(child);
     else this.#toStart.delete(child);
     if (child.deadlineAtMs < Infinity || child.goal === "standby") this.#timed.add(child);
     else this.#timed.delete(child);
@@ -131,7 +131,7 @@ export class TurnOrder {
     if (this.#stopping + this.#toStop.size > 0) return [];
     for (const child of this.#children.values()) {
       if (this.#toStart.has(child)) return [child];
-      if (child.wanted && child.state !== "running") return [];
+      if (child.wanted && !child.isHeld && child.state !== "running") return [];
     }
     return [];
   }

@@ -359,3 +359,106 @@ describe("args that replace a child at each step", () => {
     expect(await warningsFor(() => () => {}, 7_000)).toEqual([]);
   });
 });
+
+const many = (count: number) => Array.from({ length: count }, (_, index) => `c${index}`);
+
+describe("a long list", () => {
+  it("becomes children at once, which a call to all reaches", async () => {
+    const { hq, list, outcome } = await lister();
+    const ids = many(300);
+    let answers!: Promise<unknown[]>;
+    const off = hq.on("supervision.decided", () => {
+      off();
+      const paths = hq.children().flatMap(({ id }) => (id === "near" ? [] : [`top.hq.${id}`]));
+      answers = Promise.all(paths.map((path) => hq.call(path, "name")));
+    });
+    await list(named(...ids));
+    expect(await outcome(answers)).toEqual(ids);
+  });
+
+  it("does not hold up a later startChild under rest_for_one", async () => {
+    const { hq, list, lives } = await lister({}, puppet({ list: [] }), "rest_for_one");
+    const off = hq.on("supervision.decided", () => {
+      off();
+      void Promise.resolve().then(() => hq.startChild({ id: "extra", args: "extra" }));
+    });
+    await list(named(...many(200)));
+    expect(lives.indexOf("start extra")).toBe(50);
+    expect(lives).toHaveLength(201);
+  });
+
+  it("starts a waiting child with the latest copy of a function in its args, and gives it the earlier events", async () => {
+    const entries = (at: number) => [...named(...many(400)), { id: "a", args: [{ toString: () => `copy ${at}` }] }];
+    const children = ({ context }: { context: { at: number } }) => (context.at === 0 ? [] : entries(context.at));
+    const { hq, send, steps, lives } = await lister({ children }, puppet({ at: 0 }), "rest_for_one");
+    const off = hq.on("supervision.decided", () => {
+      off();
+      void send({ type: "step", context: { at: 2 }, ...PING });
+    });
+    await steps([{ context: { at: 1 }, ...PING }], 10_000);
+    expect(lives.filter((life) => life.includes("copy"))).toEqual(["start copy 2", "ping copy 2", "ping copy 2"]);
+  });
+});
+
+describe("a list that is not known yet", () => {
+  it("keeps the children, and is no trouble", async () => {
+    const { hq, list, lives } = await lister();
+    await list(named("a"));
+    await list(null, 5_000);
+    expect(hq.whichChildren().map(({ state }) => state)).toEqual(["running"]);
+    expect(hq.health.trouble).toBeUndefined();
+    expect(lives).toEqual(["start a"]);
+  });
+
+  it.each(["hq", "top", "near"] as const)("lets events, reads and idempotent calls from %s wait", async (from) => {
+    const { nodes, list, steps, lives, outcome } = await lister();
+    await steps([{ context: { list: null }, ...PING }], 100);
+    const answer = nodes[from].call("top.hq.a", "name", null, { idempotent: true });
+    const view = machineAt(nodes[from], "top.hq.a").get();
+    expect(await outcome(nodes[from].call("top.hq.a", "name"))).toBe("UNAVAILABLE");
+    await list(null, 1_000);
+    await list(named("a"));
+    expect(await outcome(answer)).toBe("a");
+    expect(await outcome(view)).toMatchObject({ value: "on" });
+    expect(lives).toEqual(["start a", "ping a"]);
+  });
+
+  it("keeps the event for a child that an earlier step of the iteration has listed", async () => {
+    const { list, steps, lives } = await lister();
+    await steps([{ context: { list: named("a") }, ...PING }, { context: { list: null } }]);
+    expect(lives).toEqual([]);
+    await list(named("a"));
+    expect(lives).toEqual(["start a", "ping a"]);
+  });
+});
+
+describe("a template with start", () => {
+  async function finishingJobs(template: object) {
+    const { world, logger, logged } = stage();
+    const starts: string[] = [];
+    const job = createMachine({ initial: "on", states: { on: { after: { 4_000: "over" } }, over: { type: "final" } } });
+    const start = world.starter((here, { id, path }) => {
+      starts.push(id);
+      return createNode({ path, ...here, logger, machine: job });
+    });
+    const options = { machine: createMachine({}), machineOptions: { children: () => named("a", "b") } };
+    world.process("top", (here) =>
+      createNode({ path: "top", ...here, logger, ...options, supervision: { template: { start, ...template } } }),
+    );
+    await world.run(6_000);
+    return { starts: starts.toSorted(), warnings: logged("child.staysDown") };
+  }
+
+  it("leaves a finished child down, and warns once", async () => {
+    const { starts, warnings } = await finishingJobs({});
+    expect(starts).toEqual(["a", "b"]);
+    expect(warnings).toHaveLength(1);
+  });
+
+  it.each([
+    ["transient", ["a", "b"]],
+    ["permanent", ["a", "a", "b", "b"]],
+  ])("follows restart: %s without a warning", async (restart, starts) => {
+    expect(await finishingJobs({ restart })).toEqual({ starts, warnings: [] });
+  });
+});

@@ -154,7 +154,7 @@ describe("children", () => {
   it("keeps the children while the function returns no list", async () => {
     const { hq, list, running } = await lister();
     await list(named("a"));
-    await list(null, 5_000);
+    await list(undefined, 5_000);
     expect(running()).toEqual(["a"]);
     expect(hq.health.trouble).toMatch(/machineOptions.children failed/);
   });

@@ -1,0 +1,63 @@
+/**
+ * Compares the `args` of listed children by what they show. That is `isDeepStrictEqual`, except for `Headers` and
+ * `URLSearchParams`, whose content that function cannot see on every version of Node.js. A class's getters are never read,
+ * because a getter may open a connection, or count requests.
+ */
+import { isDeepStrictEqual } from "node:util";
+
+const NAMED_DEPTH_MAX = 8;
+
+/**
+ * Functions count by identity, or `byCode`, which accepts the new copies that an inline callback makes at each step.
+ * Most args are flat, and a deep comparison of hundreds would take a millisecond.
+ */
+export function areEqual(one: unknown, other: unknown, byCode = false): boolean {
+  return Object.is(one, other) || isFlatCopy(one, other) || compare(one, other, byCode, new Map());
+}
+
+/** `met` has the pairs whose comparison has begun, so that a cycle ends. */
+function compare(one: unknown, other: unknown, byCode: boolean, met: Map<unknown, unknown>): boolean {
+  if (Object.is(one, other)) return true;
+  if (typeof one === "function" && typeof other === "function") return byCode && String(one) === String(other);
+  if (met.has(one)) return met.get(one) === other || isDeepStrictEqual(one, other);
+  const [ones, others] = [partsOf(one), partsOf(other)];
+  if (ones === null || others === null) return isDeepStrictEqual(one, other);
+  met.set(one, other);
+  if (ones.size !== others.size || Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
+  return [...ones].every(([key, part]) => others.has(key) && compare(part, others.get(key), byCode, met));
+}
+
+/** The fields of an object, or the items of a collection. Null for a value that is compared as a whole. */
+function partsOf(value: unknown): ReadonlyMap<unknown, unknown> | null {
+  const isObject = (item: unknown): boolean => Object(item) === item;
+  if (Array.isArray(value)) return value.some(isObject) ? new Map(value.entries()) : null;
+  if (value instanceof Map) return [...value.keys()].some(isObject) ? null : value;
+  const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  if (tag === "Headers" || tag === "URLSearchParams") return new Map([...(value as Iterable<unknown>)].entries());
+  const fields: Record<PropertyKey, unknown> | null = tag === "Object" ? { ...(value as object) } : null;
+  return fields && new Map(Reflect.ownKeys(fields).map((key) => [key, fields[key]]));
+}
+
+interface Difference {
+  /** For example `args.onWeight`. */
+  readonly field: string;
+  readonly values: readonly unknown[];
+}
+
+export function differences(one: unknown, other: unknown, field = "args", depth = 0): readonly Difference[] {
+  if (areEqual(one, other)) return [];
+  const [ones, others] = [partsOf(one), partsOf(other)];
+  if (ones === null || others === null || depth === NAMED_DEPTH_MAX) return [{ field, values: [one, other] }];
+  const keys = [...new Set([...ones.keys(), ...others.keys()])];
+  return keys.flatMap((key) => differences(ones.get(key), others.get(key), `${field}.${String(key)}`, depth + 1));
+}
+
+function isFlatCopy(one: unknown, other: unknown): boolean {
+  if (!isPlain(one) || !isPlain(other)) return false;
+  const keys = Object.keys(one);
+  return keys.length === Object.keys(other).length && keys.every((key) => key in other && one[key] === other[key]);
+}
+
+export function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+}
