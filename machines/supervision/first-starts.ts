@@ -1,7 +1,6 @@
 /**
  * Paces the first starts of listed children, so that a long list does not block the process. A child is _held_ until
- * `take` yields it. Each event-loop iteration may start a slice in the list's order, and another slice of the children
- * for which calls or events wait. Call `nextIteration` between iterations.
+ * `takeSlices` yields it, which is called once in an event-loop iteration.
  */
 
 const SLICE_CHILDREN = 50;
@@ -9,8 +8,6 @@ const SLICE_CHILDREN = 50;
 export class FirstStarts {
   #held = new Set<string>();
   readonly #awaited = { call: new Set<string>(), event: new Set<string>() };
-  /** What is left of this iteration's slices. */
-  readonly #left = { inOrder: SLICE_CHILDREN, awaited: SLICE_CHILDREN };
 
   get isEmpty(): boolean {
     return this.#held.size === 0;
@@ -35,24 +32,23 @@ export class FirstStarts {
     for (const ids of [this.#held, this.#awaited.call, this.#awaited.event]) ids.delete(id);
   }
 
-  nextIteration(): void {
-    this.#left.inOrder = SLICE_CHILDREN;
-    this.#left.awaited = SLICE_CHILDREN;
+  /**
+   * Yields a slice in the list's order, and a slice of the children for which something waits. Calls come before events,
+   * because one step may send an event to every child.
+   */
+  *takeSlices(): Generator<string> {
+    yield* this.#takeSlice(this.#held);
+    yield* this.#takeSlice(this.#awaited.call, this.#awaited.event);
   }
 
-  /** Yields the children that may start now. Calls come before events, because one step may send to every child. */
-  *take(): Generator<string> {
-    yield* this.#takeFrom(this.#held, "inOrder");
-    yield* this.#takeFrom(this.#awaited.call, "awaited");
-    yield* this.#takeFrom(this.#awaited.event, "awaited");
-  }
-
-  *#takeFrom(ids: Set<string>, slice: "inOrder" | "awaited"): Generator<string> {
-    for (const id of ids) {
-      if (this.#left[slice] === 0) return;
-      this.#left[slice]--;
-      this.forget(id);
-      yield id;
+  *#takeSlice(...queues: readonly Set<string>[]): Generator<string> {
+    let count = 0;
+    for (const ids of queues) {
+      for (const id of ids) {
+        if (count++ === SLICE_CHILDREN) return;
+        this.forget(id);
+        yield id;
+      }
     }
   }
 }

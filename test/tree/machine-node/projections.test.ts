@@ -152,9 +152,9 @@ describe("children", () => {
   });
 
   it("keeps the children while the function returns no list", async () => {
-    const { hq, list, running } = await lister();
+    const { hq, list, running } = await lister({ children: ({ context }) => context.list ?? undefined });
     await list(named("a"));
-    await list(undefined, 5_000);
+    await list(null, 5_000);
     expect(running()).toEqual(["a"]);
     expect(hq.health.trouble).toMatch(/machineOptions.children failed/);
   });
