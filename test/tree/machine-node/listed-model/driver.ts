@@ -51,6 +51,8 @@ class Driver {
   #callback = newCallback();
   #counts = { listRuns: 0, listReads: 0, getterReads: 0 };
   #loggedDrops = 0;
+  /** Shared, because nodes with equal random numbers would have the same `boot`. */
+  readonly #random = seededRandom(1);
 
   constructor(history: History) {
     this.#history = history;
@@ -83,7 +85,7 @@ class Driver {
       const { event, count = 1 } = fields as { readonly event?: string; readonly count?: number };
       if (event === "machine.dropped") this.#loggedDrops += count;
     };
-    return { clock: this.#clock, random: seededRandom(1), logger: { debug: log, info: log, warn: log, error: log } };
+    return { clock: this.#clock, random: this.#random, logger: { debug: log, info: log, warn: log, error: log } };
   }
 
   #parentMachine() {
