@@ -376,6 +376,26 @@ describe("a long list", () => {
     expect(await outcome(answers)).toEqual(ids);
   });
 
+  it.each([
+    ["keeps", 400, named(...many(400))],
+    ["empties", 50, []],
+  ])("counts as the step before the final one %s it", async (_, count, last) => {
+    const { on } = puppet().config;
+    const states = { on: { on: { ...on, end: "over" } }, over: { type: "final" } };
+    const machine = createMachine({ context: { list: [] }, initial: "on", states } as never);
+    const { hq, send, steps, lives } = await lister({}, machine);
+    const off = hq.on("supervision.decided", () => {
+      off();
+      void send({ type: "step", context: { list: last } });
+      void send({ type: "end" });
+    });
+    await steps(
+      [{ context: { list: named(...many(400)) } }, ...many(400).map((to) => ({ ...PING, to }))].slice(0, 201),
+    );
+    expect(lives.filter((life) => life.startsWith("start")).length).toBeLessThanOrEqual(count + 100);
+    expect(lives.filter((life) => life.startsWith("ping")).length >= 200).toBe(count === 400);
+  });
+
   it("does not hold up a later startChild under rest_for_one", async () => {
     const { hq, list, lives } = await lister({}, puppet({ list: [] }), "rest_for_one");
     const off = hq.on("supervision.decided", () => {
@@ -421,6 +441,20 @@ describe("a list that is not known yet", () => {
     expect(await outcome(answer)).toBe("a");
     expect(await outcome(view)).toMatchObject({ value: "on" });
     expect(lives).toEqual(["start a", "ping a"]);
+  });
+
+  it("lets an idempotent call wait for longer than its attempts would last, or be cancelled", async () => {
+    const { nodes, list, outcome } = await lister();
+    const abort = new AbortController();
+    await list(null, 100);
+    const answer = nodes.top.call("top.hq.a", "name", null, { idempotent: true, timeoutMs: 120_000 });
+    const cancelled = nodes.top.call("top.hq.b", "name", null, { idempotent: true, signal: abort.signal });
+    await list(null, 1_000);
+    abort.abort();
+    expect(await outcome(cancelled)).toBe("CANCELLED");
+    await list(null, 90_000);
+    await list(named("a"));
+    expect(await outcome(answer)).toBe("a");
   });
 
   it("keeps the event for a child that an earlier step of the iteration has listed", async () => {

@@ -5,14 +5,14 @@
  */
 import { isDeepStrictEqual } from "node:util";
 
-const NAMED_DEPTH_MAX = 8;
+const DEPTH_MAX = 8;
 
 /**
  * Functions count by identity, or `byCode`, which accepts the new copies that an inline callback makes at each step.
- * Most args are flat, and a deep comparison of hundreds would take a millisecond.
+ * Most args are small and plain, and a full comparison of hundreds would take a millisecond.
  */
 export function areEqual(one: unknown, other: unknown, byCode = false): boolean {
-  return Object.is(one, other) || isFlatCopy(one, other) || compare(one, other, byCode, new Map());
+  return isPlainCopy(one, other) || compare(one, other, byCode, new Map());
 }
 
 /** `met` has the pairs whose comparison has begun, so that a cycle ends. */
@@ -29,11 +29,11 @@ function compare(one: unknown, other: unknown, byCode: boolean, met: Map<unknown
 
 /** The fields of an object, or the items of a collection. Null for a value that is compared as a whole. */
 function partsOf(value: unknown): ReadonlyMap<unknown, unknown> | null {
-  const isObject = (item: unknown): boolean => Object(item) === item;
-  if (Array.isArray(value)) return value.some(isObject) ? new Map(value.entries()) : null;
-  if (value instanceof Map) return [...value.keys()].some(isObject) ? null : value;
+  if (Array.isArray(value)) return new Map(value.entries());
+  if (value instanceof Map) return [...value.keys()].some((key) => typeof key === "object") ? null : value;
   const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
-  if (tag === "Headers" || tag === "URLSearchParams") return new Map([...(value as Iterable<unknown>)].entries());
+  const isCollection = (tag === "Headers" || tag === "URLSearchParams") && Symbol.iterator in (value as object);
+  if (isCollection) return new Map([...(value as Iterable<unknown>)].entries());
   const fields: Record<PropertyKey, unknown> | null = tag === "Object" ? { ...(value as object) } : null;
   return fields && new Map(Reflect.ownKeys(fields).map((key) => [key, fields[key]]));
 }
@@ -47,15 +47,20 @@ interface Difference {
 export function differences(one: unknown, other: unknown, field = "args", depth = 0): readonly Difference[] {
   if (areEqual(one, other)) return [];
   const [ones, others] = [partsOf(one), partsOf(other)];
-  if (ones === null || others === null || depth === NAMED_DEPTH_MAX) return [{ field, values: [one, other] }];
+  if (ones === null || others === null || depth === DEPTH_MAX) return [{ field, values: [one, other] }];
   const keys = [...new Set([...ones.keys(), ...others.keys()])];
   return keys.flatMap((key) => differences(ones.get(key), others.get(key), `${field}.${String(key)}`, depth + 1));
 }
 
-function isFlatCopy(one: unknown, other: unknown): boolean {
+function isPlainCopy(one: unknown, other: unknown, depth = 0): boolean {
+  if (Object.is(one, other)) return true;
+  if (depth === DEPTH_MAX) return false;
+  if (Array.isArray(one) && Array.isArray(other))
+    return one.length === other.length && one.every((item, at) => isPlainCopy(item, other[at], depth + 1));
   if (!isPlain(one) || !isPlain(other)) return false;
   const keys = Object.keys(one);
-  return keys.length === Object.keys(other).length && keys.every((key) => key in other && one[key] === other[key]);
+  const isCopied = (key: string): boolean => key in other && isPlainCopy(one[key], other[key], depth + 1);
+  return keys.length === Object.keys(other).length && keys.every(isCopied);
 }
 
 export function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
