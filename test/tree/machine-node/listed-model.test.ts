@@ -2,13 +2,17 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { check } from "./listed-model/check.js";
-import { longHistories, shortHistories } from "./listed-model/histories.js";
+import { DEFAULT_RUNS, RUNS_PER_LONG, longHistories, shortHistories } from "./listed-model/histories.js";
 
-const RUNS = Number(process.env["FUZZ_RUNS"] ?? 200);
+const RUNS = Number(process.env["FUZZ_RUNS"] ?? DEFAULT_RUNS);
 
 it.each([
   { lists: "short lists", histories: shortHistories, numRuns: RUNS },
-  { lists: "long lists that change while they start", histories: longHistories, numRuns: Math.ceil(RUNS / 25) },
+  {
+    lists: "long lists that change while they start",
+    histories: longHistories,
+    numRuns: Math.ceil(RUNS / RUNS_PER_LONG),
+  },
 ])("the children of $lists start, and get events and calls, as the model says", async ({ histories, numRuns }) => {
   const total = { all: 0, exact: 0 };
   const property = fc.asyncProperty(histories, async (history) => {

@@ -20,6 +20,8 @@ import { START_MS } from "./history.js";
 
 /** Longer than any history, so that no event expires while it waits for a start. */
 const COMMAND_TIMEOUT_MS = 30_000;
+/** A child crashes or finishes only after it has run for this long, so that it has got what waited for it. */
+const SETTLING_MS = 300;
 
 /** The list after a step. */
 interface List {
@@ -35,13 +37,15 @@ export function play(history: History): Promise<Trace> {
 class Driver {
   readonly #history: History;
   readonly #clock = new SimulatedClock();
+  /** Shared, so that each incarnation draws another boot id. */
+  readonly #random = seededRandom(1);
   readonly #happenings: Happening[] = [];
   readonly #outcomes: Outcome[] = [];
   readonly #arrivals = new Map<Outcome, number[]>();
   readonly #labels = new WeakMap<object, Entry & { readonly copy: number }>();
   readonly #startCounts = new Map<string, number>();
   /** By id: the machine of the latest incarnation, once it runs. */
-  readonly #ready = new Map<string, AnyActorRef>();
+  readonly #ready = new Map<string, { readonly actor: AnyActorRef; readonly sinceMs: number }>();
   /** The ids whose next start is a restart, which takes no time. */
   readonly #restarting = new Set<string>();
   readonly #parent: Node;
@@ -83,7 +87,7 @@ class Driver {
       const { event, count = 1 } = fields as { readonly event?: string; readonly count?: number };
       if (event === "machine.dropped") this.#loggedDrops += count;
     };
-    return { clock: this.#clock, random: seededRandom(1), logger: { debug: log, info: log, warn: log, error: log } };
+    return { clock: this.#clock, random: this.#random, logger: { debug: log, info: log, warn: log, error: log } };
   }
 
   #parentMachine() {
@@ -131,7 +135,8 @@ class Driver {
     this.#happenings.push({ type: "start", ...label, atMs: this.#clock.now() });
     const startMs = this.#restarting.delete(id) ? 0 : (START_MS[version] ?? 0);
     if (startMs > 0) await this.#sleep(startMs, signal);
-    const input = { name, onReady: (actor: AnyActorRef) => void this.#ready.set(id, actor), got: this.#got };
+    const onReady = (actor: AnyActorRef): void => void this.#ready.set(id, { actor, sinceMs: this.#clock.now() });
+    const input = { name, onReady, got: this.#got };
     const options = { path, transport, machine: CHILD, input, commands: { name: () => name } };
     return createNode({ ...this.#nodeOptions(), ...options });
   }
@@ -200,7 +205,9 @@ class Driver {
   #isMoot(action: Action): boolean {
     if (action.type !== "crash" && action.type !== "finish" && action.type !== "terminate") return false;
     if (action.type === "terminate" && !this.#startCounts.has(action.id)) return false;
-    return this.#ready.get(action.id)?.getSnapshot().status !== "active";
+    const child = this.#ready.get(action.id);
+    if (child?.actor.getSnapshot().status !== "active") return true;
+    return action.type !== "terminate" && this.#clock.now() < child.sinceMs + SETTLING_MS;
   }
 
   #step({ list, copiesFunctions, before, after }: Step): void {
@@ -228,7 +235,7 @@ class Driver {
     this.#ready.delete(id);
     if (type === "crash" || (type === "finish" && this.#history.isPermanent)) this.#restarting.add(id);
     if (type === "terminate") this.#parent.terminateChild(id).catch(() => {});
-    else child?.send({ type });
+    else child?.actor.send({ type });
   }
 }
 

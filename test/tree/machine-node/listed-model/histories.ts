@@ -5,9 +5,11 @@
 import * as fc from "fast-check";
 import type { Action, ArgsShape, Call, Entry, History, Round, Setup, Step } from "./history.js";
 
+export const DEFAULT_RUNS = 150;
+/** A long history costs about as much as this many short ones. */
+export const RUNS_PER_LONG = 25;
+
 const LONG_CALL_MS = 25_000;
-/** Enough for a predecessor's second, the slowest start, and a repeated call. */
-const LAST_PAUSE_MS = 7_000;
 const SHAPES: readonly ArgsShape[] = ["plain", "headers", "searchParams", "connection", "callback", "callbackInArray"];
 
 const often = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });
@@ -34,10 +36,11 @@ function steps(list: fc.Arbitrary<Step["list"]>, targets: fc.Arbitrary<readonly 
 
 const stepTo = (list: Step["list"]): Step => ({ type: "step", list, copiesFunctions: false, before: [], after: [] });
 
-/** The last round, which lets everything come to its end. */
-const lastRounds: fc.Arbitrary<Round> = fc
-  .constantFrom<readonly Action[]>([], [], [{ type: "finishParent" }], [{ type: "stopParent" }])
-  .map((actions) => ({ actions, pauseMs: LAST_PAUSE_MS }));
+/** The last round, whose pause must let all starts and repeated calls end. */
+function lastRounds(pauseMs: number): fc.Arbitrary<Round> {
+  const ends = fc.constantFrom<readonly Action[]>([], [], [{ type: "finishParent" }], [{ type: "stopParent" }]);
+  return ends.map((actions) => ({ actions, pauseMs }));
+}
 
 const shortId = fc.constantFrom("a", "a", "b", "c");
 
@@ -70,7 +73,7 @@ const shortRound: fc.Arbitrary<Round> = fc.record({
 });
 
 export const shortHistories: fc.Arbitrary<History> = fc
-  .tuple(setups, fc.array(shortRound, { maxLength: 10, size: "max" }), shortList, lastRounds)
+  .tuple(setups, fc.array(shortRound, { maxLength: 10, size: "max" }), shortList, lastRounds(7_000))
   .map(([setup, rounds, list, last]) => {
     const known = { actions: [stepTo(list)], pauseMs: 500 };
     return { ...setup, rounds: [...rounds, known, last] };
@@ -106,7 +109,7 @@ const longRound: fc.Arbitrary<Round> = fc
   .map(([ids, rest]) => ({ actions: [...ids.map((id): Action => ({ type: "terminate", id })), ...rest], pauseMs: 0 }));
 
 export const longHistories: fc.Arbitrary<History> = fc
-  .tuple(setups, steps(longList, longTargets), fc.array(longRound, { maxLength: 4 }), lastRounds)
+  .tuple(setups, steps(longList, longTargets), fc.array(longRound, { maxLength: 4 }), lastRounds(1_500))
   .map(([setup, first, rounds, last]) => {
     // New copies of a function give even the steady ids a predecessor.
     const isKept = ({ type }: Action): boolean => type !== "terminate" || !setup.shape.startsWith("callback");
