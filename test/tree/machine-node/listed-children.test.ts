@@ -451,7 +451,7 @@ describe("a list that is not known yet", () => {
     const cancelled = nodes.top.call("top.hq.b", "name", null, { idempotent: true, signal: abort.signal });
     await list(null, 1_000);
     abort.abort();
-    expect(await outcome(cancelled)).toBe("CANCELLED");
+    expect(await outcome(cancelled)).toBe(DOMException.ABORT_ERR);
     await list(null, 90_000);
     await list(named("a"));
     expect(await outcome(answer)).toBe("a");
