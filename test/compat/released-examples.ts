@@ -49,6 +49,11 @@ const send = (method: string, url: string, body: object): Promise<Response> =>
 export const EXAMPLES: Readonly<Record<string, Check>> = {
   ...Object.fromEntries(Object.entries(OUTPUTS).map(([name, output]) => [name, printing(output)])),
 
+  /** It only exports a pool, which connects at its first query. */
+  async "token-pool"(start) {
+    expect(await start().ended()).toBe("");
+  },
+
   async inspector(start) {
     expect(await start({ PORT: String(await freePort()) }).ended()).toContain("shop: CONNECTING → SYNCHRONIZED");
   },

@@ -33,6 +33,7 @@ export function readersOf(name: string, blocks: readonly CodeBlock[]): readonly 
   if (name === "docs/guides/from-parts" && has("worker.ts")) readers.push(queueBackgroundJob);
   if (name === "docs/getting-started" && has("server.ts")) readers.push(serveFromFolder);
   if (name === "docs/operations/production" && has("server.ts")) readers.push(answerProbes);
+  if (name === "README" && has("first.mts")) readers.push(restartPump);
   if (name === "README" && has("main.mts")) readers.push(runReadme);
   if (name === "README" && has("parent.mts")) readers.push(traceParentAndChild);
   if (name === "README" && has("order.mts")) readers.push(payOrder);
@@ -153,6 +154,12 @@ async function answerProbes({ node }: Page): Promise<void> {
     await vi.waitFor(async () => expect((await fetch(`http://${HOST}:${PORT}${path}`)).status).toBe(200), PATIENTLY);
   }
   await server.ended("SIGTERM");
+}
+
+async function restartPump(page: Page): Promise<void> {
+  const command = "$ npx tsx first.mts\n";
+  const shown = transcriptsOf(page).find((transcript) => transcript.startsWith(command));
+  expect(command + (await page.node(["first.mjs"]).ended())).toBe(shown);
 }
 
 async function runReadme({ blocks, node }: Page): Promise<void> {
