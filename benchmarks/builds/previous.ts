@@ -6,8 +6,8 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 
-export const PREVIOUS_VERSION = "0.9.0";
-export const PREVIOUS = "e6e273f1";
+export const PREVIOUS_VERSION = "0.10.0";
+export const PREVIOUS = "b4eaf577";
 
 const SOURCES = ["src", "machines", "package.json", "tsconfig.json"];
 

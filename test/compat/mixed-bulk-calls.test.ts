@@ -6,6 +6,8 @@ import { loadRelease, PREVIOUS } from "./releases.js";
 it.for([
   [PREVIOUS, "current"],
   ["current", PREVIOUS],
+  ["e6e273f1", "current"],
+  ["current", "e6e273f1"],
   ["cc7d8752", "current"],
   ["current", "cc7d8752"],
   ["e67a37e7", "current"],

@@ -35,6 +35,7 @@ async function start(version: Version, options: Omit<NodeOptions, "transport">):
 
 const RELEASES = [
   PREVIOUS,
+  "e6e273f1",
   "cc7d8752",
   "e67a37e7",
   "60b15800",

@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Dice } from "../fleet/dice.js";
 import { INTENDED_CHANGES, intendedChangeFor, type Loss } from "./intended-changes.js";
-import { drawLocks } from "./programs/locks.js";
 import type { Program } from "./programs/program.js";
 import { drawStops } from "./programs/stops.js";
 import { drawWork } from "./programs/work.js";
@@ -27,9 +26,6 @@ const SLOW_STOP = {
 };
 const HOOK_IN_TIME: Counts = { answers: [60, 30], "stop hooks in time": [0, 1] };
 
-const WATCHING_HOLDERS = { ...drawLocks(new Dice(1)), watchesOneIn: 1 };
-const UPDATES_KEPT: Counts = { "wait for the lock": [180, 300], "lost updates": [7, 0] };
-
 /** The histories of each intended change, by its `what`. */
 const HISTORIES: Readonly<Record<string, { readonly excused: Loss; readonly others: Readonly<Record<string, Loss>> }>> =
   {
@@ -51,21 +47,6 @@ const HISTORIES: Readonly<Record<string, { readonly excused: Loss; readonly othe
         "the stop was in time before": lossOf(SLOW_STOP, "answers", { ...HOOK_IN_TIME, "stop hooks in time": [1, 1] }),
         "the link is fast": lossOf(FAST_STOP, "answers", HOOK_IN_TIME),
         "a handler repeats": lossOf(SLOW_STOP, "repeated handlers", HOOK_IN_TIME),
-      },
-    },
-    "a lock's release stays behind a write that it overtook while a watch opened": {
-      excused: lossOf(WATCHING_HOLDERS, "wait for the lock", UPDATES_KEPT),
-      others: {
-        "no update was lost before": lossOf(WATCHING_HOLDERS, "wait for the lock", {
-          ...UPDATES_KEPT,
-          "lost updates": [0, 0],
-        }),
-        "no holder opens a watch": lossOf(
-          { ...WATCHING_HOLDERS, watchesOneIn: null },
-          "wait for the lock",
-          UPDATES_KEPT,
-        ),
-        "fewer updates complete": lossOf(WATCHING_HOLDERS, "completed updates", UPDATES_KEPT),
       },
     },
   };

@@ -21,7 +21,6 @@ export interface IntendedChange {
 }
 
 const RELEASE_0_7_0 = "e67a37e7";
-const RELEASE_0_9_0 = "e6e273f1";
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
   {
@@ -42,15 +41,6 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
       program.conditions.slowLink !== null &&
       ["answers", "completed handlers"].includes(measure) &&
       hasRisen(meansOf("stop hooks in time")),
-  },
-  {
-    what: "a lock's release stays behind a write that it overtook while a watch opened",
-    after: RELEASE_0_9_0,
-    explains: ({ program, measure, meansOf }) =>
-      program.kind === "locks" &&
-      program.watchesOneIn !== null &&
-      measure === "wait for the lock" &&
-      hasFallen(meansOf("lost updates")),
   },
 ];
 

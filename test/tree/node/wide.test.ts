@@ -4,7 +4,7 @@ import { createNode } from "../../../src/index.js";
 import { loadPackedRelease } from "../../simulation/packed-release.js";
 import { type Carried, countOf, PROCESSES, wideTree } from "./wide-kit.js";
 
-const PREVIOUS = await loadPackedRelease<{ readonly createNode: typeof createNode }>("e6e273f1");
+const RELEASE_0_9_0 = await loadPackedRelease<{ readonly createNode: typeof createNode }>("e6e273f1");
 
 const COUNT = 600;
 /** One frame of each child then takes 360 ms. */
@@ -126,9 +126,9 @@ describe("answers to a call to all are acknowledged", () => {
   });
 
   test.for([
-    ["a parent", { createParent: PREVIOUS.createNode }],
-    ["all children", { creatorIn: () => PREVIOUS.createNode }],
-    ["one process", { creatorIn: (process: number) => (process === 0 ? PREVIOUS.createNode : createNode) }],
+    ["a parent", { createParent: RELEASE_0_9_0.createNode }],
+    ["all children", { creatorIn: () => RELEASE_0_9_0.createNode }],
+    ["one process", { creatorIn: (process: number) => (process === 0 ? RELEASE_0_9_0.createNode : createNode) }],
   ] as const)("with %s of 0.9.0", async ([, releases]) => {
     const tree = await wideTree({ count: COUNT, ...releases });
     expect(await askAll(tree)).toBe(COUNT);
