@@ -60,3 +60,18 @@ it("the quick suite has the quick files, the new ones, and the quickest of each 
   ];
   expect(selectQuick([...Object.keys(durations), "new"], durations, groups)).toEqual(["quick", "slower", "new"]);
 });
+
+it("the quick suite has every test of users' machines, and less of the peripheral folders", () => {
+  const durations = {
+    "test/tree/machine-node/slow.test.ts": 20,
+    "test/tree/node/slow.test.ts": 20,
+    "test/tree/node/medium.test.ts": 2,
+    "test/cli/medium.test.ts": 2,
+    "test/cli/quick.test.ts": 1,
+  };
+  expect(selectQuick(Object.keys(durations), durations, [])).toEqual([
+    "test/tree/machine-node/slow.test.ts",
+    "test/tree/node/medium.test.ts",
+    "test/cli/quick.test.ts",
+  ]);
+});

@@ -1,6 +1,6 @@
 /**
  * Which suite each test file belongs to. The lists here name files by their kind. All other files belong to the gate, and
- * their measured durations decide which of them `npm test` runs.
+ * their folders and measured durations decide which of them `npm test` runs.
  */
 import { fileURLToPath } from "node:url";
 import { globSync } from "tinyglobby";
@@ -106,6 +106,17 @@ export const GATE = without(ALL, RELEASE, MUTATIONS);
 /** A file that takes at most this long is quick. */
 const QUICK_SECONDS = 3;
 
+/** Users' machines are the library's main use, so `npm test` runs all their tests, however slow. */
+const CENTRAL = /^test\/tree\/machine-node\//;
+
+/** The folders that make room for the central tests, by a lower limit. */
+const PERIPHERAL = /^test\/(?:cli|compat|coordination|log|operations|postgres|root|workflows|workstreams)\//;
+const PERIPHERAL_QUICK_SECONDS = 1.5;
+
+function isQuick(file: string, seconds: number): boolean {
+  return CENTRAL.test(file) || seconds <= (PERIPHERAL.test(file) ? PERIPHERAL_QUICK_SECONDS : QUICK_SECONDS);
+}
+
 /** `npm test` has a file of each group, however slow: each folder of `test`, each machine's graph, and each real program. */
 const COVERED = [
   ...new Set(GATE.map((file) => `test/${file.split("/")[1]}/**/*.test.ts`)),
@@ -115,12 +126,12 @@ const COVERED = [
   "test/operations/dashboard/{application,operating,singletons}.test.ts",
 ].map((pattern) => files([pattern]));
 
-/** Selects the files that are quick or not measured yet, and the quickest file of each group. */
+/** Selects the files that are central, quick or not measured yet, and the quickest file of each group. */
 export function selectQuick(candidates: string[], durations: Durations, groups: string[][]): string[] {
   const secondsOf = (file: string): number => durations[file] ?? 0;
   const quickestFirst = candidates.toSorted((a, b) => secondsOf(a) - secondsOf(b));
   const representatives = new Set(groups.map((group) => quickestFirst.find((file) => group.includes(file))));
-  return candidates.filter((file) => secondsOf(file) <= QUICK_SECONDS || representatives.has(file));
+  return candidates.filter((file) => isQuick(file, secondsOf(file)) || representatives.has(file));
 }
 
 /** The files that `npm test` runs. `npm run test:slow` runs the rest of the gate. */
