@@ -1,7 +1,8 @@
 /**
  * Watching a node's end from anywhere: OTP's monitor, for whoever has a transport and is not its parent.
  *
- * It only listens: to the notices of the end, and to the signs of life that node and parent exchange anyway.
+ * It only listens: to the notices of the end, and to the signs of life that node and parent exchange anyway. A
+ * node in the watcher's own thread needs no such signs.
  */
 import type { Epoch } from "../../../machines/node/epoch.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
@@ -11,6 +12,7 @@ import { decodeEndNotice } from "../protocol/end-notice.js";
 import type { Message, UnknownMessage } from "../protocol/messages.js";
 import { assertPath } from "../protocol/path.js";
 import { broadcastSubject, endSubject, upSubject } from "../protocol/subjects.js";
+import { runsLocally } from "../transport/local-paths.js";
 import { assertTransport, type MessageListener, type Subscription, type Transport } from "../transport/transport.js";
 import { EventStream } from "../../base/event-stream.js";
 import { abortSignal, delay, flag, known, record, withMethods } from "../../base/option-checks.js";
@@ -23,7 +25,8 @@ export interface WatchOptions {
   /**
    * After so long without any sign of life the node counts as ended, milliseconds: `noproc` if it was never heard,
    * `silent` if it was. To be longer than the node's `failureDetector.deadMs`, and than its `backoff.maxMs`, for which a
-   * FAILED one says nothing. Time without a connection does not count. @default 40_000
+   * FAILED one says nothing. Time without a connection does not count, nor does the silence of a node that runs on the
+   * watcher's own `memoryTransport`. @default 40_000
    */
   readonly silenceMs?: number;
   /** Closes the watch. */
@@ -259,9 +262,10 @@ class Watch implements NodeWatch {
   }
 
   #judge(nowMs: number): void {
-    const { silenceMs } = this.#options;
+    const { silenceMs, transport } = this.#options;
     const ended: { readonly node: WatchedNode; readonly end: NodeEnd }[] = [];
     for (const node of this.#nodes.values()) {
+      if (runsLocally(transport, node.path)) node.seenRunning(nowMs);
       const end = node.check(nowMs, silenceMs);
       if (end !== null) ended.push({ node, end });
     }

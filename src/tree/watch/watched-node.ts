@@ -92,6 +92,11 @@ export class WatchedNode {
     if (this.#contradicts(doubt, direction, session, record)) this.#doubt = null;
   }
 
+  /** A node runs at this path in the watcher's thread. It may be a successor, so this contradicts no notice. */
+  seenRunning(nowMs: number): void {
+    this.#lastHeardMs = nowMs;
+  }
+
   /** The node said its epoch: that incarnation lives, whatever its parent concluded from silence. */
   epochHeard(epoch: Epoch, nowMs: number): void {
     if (compareEpochs(epoch, this.#liveEpoch) < 0) return;

@@ -1,6 +1,7 @@
 /** Watching ends from anywhere: which are reported, when, in what order, and which are not. */
 import { describe, expect, test } from "vitest";
 import {
+  createNode,
   InvalidOptionError,
   InvalidPathError,
   memoryTransport,
@@ -10,6 +11,7 @@ import {
   type WatchNodeOptions,
   watchNode,
 } from "../../../src/index.js";
+import { SimulatedClock } from "../../../src/testing/world/simulated-clock.js";
 import { encodeEndNotice, type EndNotice } from "../../../src/tree/protocol/end-notice.js";
 import { declared, hosted } from "../supervision/kit.js";
 import { type Process, type Publication, World } from "./kit.js";
@@ -634,3 +636,21 @@ describe("a watch", () => {
     expect(() => watchNode({ path: "shop", transport: {} as never })).toThrow("transport must be");
   });
 });
+
+test.each(["shop", "shop.till"])(
+  "a watch on a memory transport reports only the real end of the idle %s",
+  async (path) => {
+    const clock = new SimulatedClock();
+    const transport = memoryTransport({ clock });
+    const children = [{ id: "till", start: (here) => createNode({ path: here.path, transport, clock }) }];
+    const shop = createNode({ path: "shop", transport, clock, logger: "silent", children });
+    void shop.start();
+    await clock.advance(1_000);
+    const ends = reports(watchNode({ transport, clock, path, silenceMs: 11_000 }));
+    await clock.advance(300_000);
+    expect(ends).toEqual([]);
+    void shop.stop();
+    await clock.advance(10_000);
+    expect(ends).toMatchObject([{ path, kind: expect.stringMatching(/normal|shutdown/) }]);
+  },
+);

@@ -7,3 +7,6 @@ import type { Transport } from "../../transport/transport.js";
  * it has one. The transport is the key because a node takes its starters while it is being created.
  */
 export const replacedStarters = new WeakMap<Transport, (declared: Starter) => Starter | undefined>();
+
+/** Lets `testNode` make the starts of any supervised child fail, for the nodes on this transport. */
+export const wrappedStarters = new WeakMap<Transport, (starter: Starter) => Starter>();
