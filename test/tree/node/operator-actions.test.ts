@@ -197,7 +197,7 @@ describe("restart", () => {
   });
 
   /** The child is in another process, and allows no caller but its ancestors. */
-  async function distantChild() {
+  async function distantChild(detection = {}) {
     const world = new SimulatedWorld({ seed: 1 });
     const hosts: SimulatedHost[] = [];
     const start = ({ path }: { readonly path: string }) => {
@@ -209,9 +209,10 @@ describe("restart", () => {
         clock: host.clock,
         logger: "silent",
         authorize: () => false,
+        ...detection,
       });
     };
-    const common = { logger: "silent", authorize: () => true } as const;
+    const common = { logger: "silent", authorize: () => true, ...detection } as const;
     world.process("shop", (here) => createNode({ path: "shop", ...here, ...common, children: [{ id: "x", start }] }));
     const b = world.process("b", (here) => createNode({ path: "shop.b", ...here, ...common }));
     await world.run(3_000);
@@ -220,8 +221,13 @@ describe("restart", () => {
     return { world, hosts, restart };
   }
 
-  test("waits for the objection of a node that is far away", async () => {
-    const { world, hosts, restart } = await distantChild();
+  const DETECTIONS = [
+    ["by default", {}],
+    ["under a long pauseMs", { failureDetector: { pauseMs: 60_000, deadMs: 600_000 } }],
+  ] as const;
+
+  test.each(DETECTIONS)("waits for the objection of a node that is far away, %s", async (_, detection) => {
+    const { world, hosts, restart } = await distantChild(detection);
     for (const delayMs of [600, 1_200, 1_800]) {
       world.network.setFaults({ minDelayMs: delayMs, maxDelayMs: delayMs });
       await world.run(20_000);
@@ -232,8 +238,8 @@ describe("restart", () => {
     expect(hosts).toHaveLength(1);
   });
 
-  test("does not wait for the objection of a node whose process hangs", async () => {
-    const { world, hosts, restart } = await distantChild();
+  test.each(DETECTIONS)("does not wait for the objection of a node whose process hangs, %s", async (_, detection) => {
+    const { world, hosts, restart } = await distantChild(detection);
     const reasons: string[] = [];
     world.node("shop").on("supervision.decided", ({ reason }) => reasons.push(reason));
     hosts[0]?.pause(8_000);

@@ -46,7 +46,10 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
   return started;
 }
 
-/** Resolves with null for a child that has fallen silent: one that hangs must be restarted without its consent. */
+/**
+ * Resolves with null for a child that has fallen silent: one that hangs must be restarted without its consent. Under a long
+ * `pauseMs` its link stays alive, so a child also counts as silent if its next heartbeat is `OBJECTION_MS` late.
+ */
 function askUnlessSilent(
   node: OperatedNode,
   child: ChildLink,
@@ -54,11 +57,18 @@ function askUnlessSilent(
 ): Promise<Outcome | null> {
   const { core } = node;
   return new Promise((resolve) => {
-    const look = (): void => {
-      if (core.isOver || child.state !== "alive") resolve(null);
-      else cancelLook = core.wait(look, SILENCE_POLL_MS);
+    let heardAtMs = child.heardAtMs;
+    // Looks are counted instead of time, because a stall of this process is not the child's silence.
+    let silentMs = 0;
+    const look = (waitedMs: number): void => {
+      const isSilent = child.heardAtMs === heardAtMs && core.options.transport.connected;
+      silentMs = isSilent ? silentMs + waitedMs : 0;
+      heardAtMs = child.heardAtMs;
+      const isOverdue = silentMs >= (child.report?.nextInMs ?? 0) + OBJECTION_MS;
+      if (core.isOver || child.state !== "alive" || isOverdue) resolve(null);
+      else cancelLook = core.wait(() => look(SILENCE_POLL_MS), SILENCE_POLL_MS);
     };
-    let cancelLook = core.wait(look, OBJECTION_MS);
+    let cancelLook = core.wait(() => look(OBJECTION_MS), OBJECTION_MS);
     void ask(node, child, { ...question, timeoutMs: DISTANT_OBJECTION_MS })
       .then(resolve)
       .finally(() => cancelLook());
