@@ -58,7 +58,11 @@ export const connection = setup({
 const machineOptions: MachineOptions<typeof connection> = {
   children: ({ context }) => context.symbols.map((id) => ({ id })),
   document: ({ context }) => ({ staleMs: context.staleMs }),
-  reported: (_, children) => Object.fromEntries(children.map(({ id, reported }) => [id, reported ?? "waiting"])),
+  // A child that is down still has its last reported state.
+  reported: (_, children) =>
+    Object.fromEntries(
+      children.map(({ id, link, reported }) => [id, link === "alive" && reported ? reported : "waiting"]),
+    ),
   trouble: (snapshot) => (snapshot.matches({ online: "streaming" }) ? null : `no stream from ${snapshot.context.url}`),
 };
 

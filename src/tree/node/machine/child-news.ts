@@ -4,14 +4,16 @@
  * CHN1. A run's end is never merged with other news. Of its other news only the latest waits, so a busy machine gets fewer.
  * CHN2. A run is announced before its first event, and its end waits until its last event has been answered.
  * CHN3. The machine gets the news in slices, and never during a change of the tree.
- * CHN4. An invocation begins with the children that run. It also gets the `done` of a declared child that has finished
- *       while nothing listened, because such a child can finish before its parent's machine starts.
+ * CHN4. An invocation begins with the children that run. It also gets the end of a declared child that has finished
+ *       or failed to start while nothing listened, because that can happen before its parent's machine starts.
  */
 import { runDetached } from "../../../base/async-context.js";
 import { coalesced } from "../../../base/time/turns.js";
+import { mustYield } from "../../../base/time/yielding.js";
 import { pathBelow } from "../../protocol/path.js";
 import type { ChildLink } from "../children/child-link.js";
 import { type ChildRun, ChildRuns, type ChildRunsPort } from "../children/child-runs.js";
+import { FailedStarts, type NodeChildFailedEvent } from "../children/failed-starts.js";
 import type { NodeRuntime } from "../runtime.js";
 
 /** The children whose news the machine gets in one event-loop iteration. */
@@ -35,15 +37,18 @@ export interface NodeChildEvent<Reported = unknown, Output = unknown> {
   readonly output?: Output;
 }
 
+type ChildEvent = NodeChildEvent | NodeChildFailedEvent;
+
 interface News {
-  readonly run: ChildRun;
-  readonly event: NodeChildEvent;
+  /** Null for a child that cannot start. */
+  readonly run: ChildRun | null;
+  readonly event: ChildEvent;
 }
 
 interface Invocation {
-  readonly send: (event: NodeChildEvent) => void;
+  readonly send: (event: ChildEvent) => void;
   /** What was true when it began and has not been sent to it yet, by id (CHN4). */
-  readonly unsent: Map<string, NodeChildEvent>;
+  readonly unsent: Map<string, ChildEvent>;
 }
 
 export class ChildNews implements ChildRunsPort {
@@ -54,13 +59,20 @@ export class ChildNews implements ChildRunsPort {
   /** By id, oldest first. */
   readonly #waiting = new Map<string, News[]>();
   /** What a new invocation begins with, by id. */
-  readonly #current = new Map<string, NodeChildEvent>();
+  readonly #current = new Map<string, ChildEvent>();
+  readonly #failedStarts: FailedStarts;
 
   /** A child that the machine has taken off its list `isUnlisted`, and needs no `leaving`. */
   constructor(runtime: NodeRuntime, isUnlisted: (id: string) => boolean) {
     this.#runtime = runtime;
     this.#isUnlisted = isUnlisted;
     this.#schedule = coalesced(runtime.core.options.clock, () => runDetached(() => this.#sendSlice()));
+    this.#failedStarts = new FailedStarts(runtime.core.options.supervision.childIntensity);
+    runtime.core.emitter.on("child.exited", ({ id, exit }) => this.#failedStarts.exited(id, exit));
+    runtime.core.emitter.on("supervision.decided", (decision) => {
+      const event = this.#failedStarts.decided(decision);
+      if (event !== null) this.#add({ run: null, event });
+    });
     const runs = new ChildRuns(this);
     runtime.followChildren(runs);
     for (const link of runtime.children.all()) {
@@ -83,13 +95,19 @@ export class ChildNews implements ChildRunsPort {
   changed(run: ChildRun): void {
     const { id, status, reported, output } = run;
     if (status === null) return;
+    if (status !== "down" && this.#runtime.owned.isActive(id)) this.#failedStarts.announced(id);
     const waiting = this.#waiting.get(id) ?? [];
-    const latest = waiting.at(-1)?.event ?? this.#current.get(id);
-    if (status === "leaving" && latest?.status === "up" && this.#isUnlisted(id)) return;
+    const latest = statusOf(waiting.at(-1)?.event ?? this.#current.get(id));
+    if (status === "leaving" && latest === "up" && this.#isUnlisted(id)) return;
     const event: NodeChildEvent = { type: "node.child", id, status, reported, ...(status === "done" && { output }) };
-    if (!isEnd(event) && latest?.status === status) waiting.pop(); // CHN1
-    waiting.push({ run, event });
-    this.#waiting.set(id, waiting);
+    if (!isEnd(event) && latest === status) waiting.pop(); // CHN1
+    this.#add({ run, event });
+  }
+
+  #add(news: News): void {
+    const waiting = this.#waiting.get(news.event.id) ?? [];
+    waiting.push(news);
+    this.#waiting.set(news.event.id, waiting);
     this.#schedule();
   }
 
@@ -98,7 +116,8 @@ export class ChildNews implements ChildRunsPort {
   }
 
   removed(id: string): void {
-    if (this.#current.get(id)?.status === "done") this.#current.delete(id);
+    const event = this.#current.get(id);
+    if (event !== undefined && isEnd(event)) this.#current.delete(id);
   }
 
   /** Whether the machine invokes `nodeChildren`, and the node at this path is below its own. */
@@ -121,7 +140,8 @@ export class ChildNews implements ChildRunsPort {
   #sendSlice(): void {
     let count = 0;
     for (const id of this.#dueIds()) {
-      if (count++ === SLICE_CHILDREN) return this.#schedule(); // CHN3
+      const isSpent = count > 0 && mustYield(this.#runtime.core.options.clock);
+      if (count++ === SLICE_CHILDREN || isSpent) return this.#schedule(); // CHN3
       this.#sendNewsOf(id);
     }
   }
@@ -151,28 +171,39 @@ export class ChildNews implements ChildRunsPort {
     if (event === undefined) return;
     invocation.unsent.delete(id);
     if (isEnd(event)) this.removed(id);
-    const isOutdated = !isEnd(event) && this.#waiting.get(id)?.[0]?.event.status === event.status; // CHN1
+    const isOutdated = !isEnd(event) && statusOf(this.#waiting.get(id)?.[0]?.event) === statusOf(event); // CHN1
     if (!isOutdated) this.#send(invocation, event);
   }
 
   #publish({ run, event }: News): void {
     const invocations = [...this.#invocations];
-    const isUnheardResult = event.status === "done" && invocations.length === 0 && run.link.isCurrent; // CHN4
+    const isKept = run === null ? this.#isDeclared(event.id) : statusOf(event) === "done" && run.link.isCurrent;
+    const isUnheardResult = isKept && invocations.length === 0; // CHN4
     if (!isEnd(event) || isUnheardResult) this.#current.set(event.id, event);
     else this.#current.delete(event.id);
     for (const invocation of invocations) this.#send(invocation, event);
   }
 
+  /** The supervisor forgets a temporary child at its end, but the node's options bound the number of those. */
+  #isDeclared(id: string): boolean {
+    const { children, core } = this.#runtime;
+    return children.get(id) !== undefined || core.options.children.some((child) => child.id === id);
+  }
+
   /** The children of a stopping node end because of that stop, and its machine must not react to them. */
-  #send(invocation: Invocation, event: NodeChildEvent): void {
+  #send(invocation: Invocation, event: ChildEvent): void {
     if (!this.#runtime.core.isLeaving && this.#invocations.has(invocation)) invocation.send(event);
   }
 }
 
-function isEnd({ status }: NodeChildEvent): boolean {
-  return status === "down" || status === "done";
+function statusOf(event: ChildEvent | undefined): string | undefined {
+  return event?.type === "node.childFailed" ? "failed" : event?.status;
+}
+
+function isEnd(event: ChildEvent): boolean {
+  return statusOf(event) !== "up" && statusOf(event) !== "leaving";
 }
 
 function isDue(news: News | undefined): news is News {
-  return news !== undefined && (!isEnd(news.event) || news.run.openCalls === 0); // CHN2
+  return news !== undefined && (!isEnd(news.event) || (news.run?.openCalls ?? 0) === 0); // CHN2
 }

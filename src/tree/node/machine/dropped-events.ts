@@ -16,18 +16,19 @@ interface Drops {
 
 export class DroppedEvents {
   readonly #core: NodeCore;
+  readonly #isOrderlyStop: () => boolean;
   #unlogged: Drops | null = null;
   #isQuiet = false;
 
-  constructor(core: NodeCore) {
+  constructor(core: NodeCore, isOrderlyStop: () => boolean) {
     this.#core = core;
+    this.#isOrderlyStop = isOrderlyStop;
   }
 
   add(target: string, dropped: readonly { readonly event: unknown }[], why: string): void {
     const last = dropped.at(-1);
     if (last === undefined) return;
-    const isEnding = this.#core.isLeaving || this.#core.isOver;
-    const level = isEnding ? (this.#unlogged?.level ?? "info") : "warn";
+    const level = this.#isOrderlyStop() ? (this.#unlogged?.level ?? "info") : "warn";
     const count = (this.#unlogged?.count ?? 0) + dropped.length;
     this.#unlogged = { count, target, type: textOf(propertyOf(last.event, "type")), why, level };
     if (!this.#isQuiet) this.#log();
