@@ -2,8 +2,9 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { expect, onTestFinished, test } from "vitest";
 import { assign, createMachine, fromCallback, fromPromise } from "xstate";
-import { actorKind, startApp } from "../../src/app.js";
-import { createNode, memoryTransport } from "../../src/index.js";
+import { z } from "zod";
+import { actorKind, liveKind, startApp } from "../../src/app.js";
+import { createNode, memoryTransport, nodeChildren, nodeDocument, sendToNode } from "../../src/index.js";
 
 const APP = { name: "shop", storage: "memory", logger: "silent" } as const;
 const IDS = ["a", "b", "c", "d", "e", "f"];
@@ -170,4 +171,78 @@ test("a graceful stop takes the events of callbacks that are yielding", async ()
   for (const send of senders) send();
   await app.stop();
   expect(acted).toBe(40);
+});
+
+async function startedNode(options: object) {
+  const node = createNode({ path: "shop", transport: memoryTransport(), logger: "silent", ...options });
+  onTestFinished(() => node.stop());
+  await node.start();
+  return node;
+}
+
+test.each([
+  ["without", {}],
+  ["with", { events: z.looseObject({ type: z.string() }) }],
+])("the events of one batch yield and keep their order, %s a schema", async (_, machineOptions) => {
+  const { compute, done } = computations();
+  const got: string[] = [];
+  const page = { actions: [({ event }) => void got.push(event.id), compute] };
+  const entry = IDS.map((id) => sendToNode("renderer", { type: "page", id }));
+  const renderer = { id: "renderer", machine: createMachine({ on: { page } }), machineOptions };
+  await startedNode({ machine: createMachine({ entry }), children: [renderer] });
+  expect(await done).toBeLessThanOrEqual(2);
+  expect(got).toEqual(IDS);
+});
+
+test("a batch that outlasts its call is not overtaken by the next one", async () => {
+  const { compute, done } = computations(13);
+  const got: number[] = [];
+  let sender;
+  const page = (number: number) => sendToNode("renderer", { type: "page", number });
+  const note = ({ event }): void => {
+    got.push(event.number);
+    if (event.number === 7) sender.send({ type: "more" });
+  };
+  const entry = [({ self }) => void (sender = self), ...Array.from({ length: 12 }, (_, number) => page(number))];
+  const renderer = { id: "renderer", machine: createMachine({ on: { page: { actions: [note, compute] } } }) };
+  const machine = createMachine({ entry, on: { more: { actions: page(12) } } });
+  await startedNode({ machine, children: [renderer], commandTimeoutMs: 400 });
+  await done;
+  expect(got).toEqual(Array.from({ length: 13 }, (_, number) => number));
+});
+
+test("the news of children yield", async () => {
+  const { compute, done } = computations();
+  const machine = createMachine({ invoke: { src: nodeChildren }, on: { "node.child": { actions: compute } } });
+  await startedNode({ machine, children: IDS.map((id) => ({ id, machine: createMachine({}) })) });
+  expect(await done).toBeLessThanOrEqual(2);
+});
+
+test("the timers of machines yield", async () => {
+  const { compute, done } = computations();
+  const machine = createMachine({ after: { 20: { actions: compute } } });
+  await startedNode({ children: IDS.map((id) => ({ id, machine })) });
+  expect(await done).toBeLessThanOrEqual(2);
+});
+
+test("the documents of children yield", async () => {
+  const { compute, done } = computations();
+  const machine = createMachine({ invoke: { src: nodeDocument }, on: { "node.document": { actions: compute } } });
+  const node = await startedNode({ children: IDS.map((id) => ({ id, machine })) });
+  await node.until("SYNCHRONIZED");
+  node.synchronize("prices");
+  expect(await done).toBeLessThanOrEqual(2);
+});
+
+test("a broadcast yields between members, and reaches all of them before the next one", async () => {
+  const { compute, done } = computations(2 * IDS.length);
+  const got: string[] = [];
+  const note = ({ event }): void => void got.push(event.text);
+  const kind = liveKind("member", createMachine({ on: { say: { actions: [note, compute] } } }));
+  await using app = await startApp(APP);
+  const members = app.live.of(kind);
+  await Promise.all(IDS.map(async (id) => (await members.start(id)).join("lobby")));
+  await Promise.all(["one", "two"].map((text) => members.room("lobby").broadcast({ type: "say", text })));
+  expect(got).toEqual(["one", "two"].flatMap((text) => IDS.map(() => text)));
+  expect(await done).toBeLessThanOrEqual(2);
 });

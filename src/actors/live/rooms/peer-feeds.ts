@@ -145,7 +145,7 @@ export class PeerFeeds {
     const { presence, local } = this.#port;
     switch (item.type) {
       case "broadcast":
-        return local.deliver(item);
+        return void local.deliver(item);
       case "join":
         return presence.set(peer.boot, item.member);
       case "leave":

@@ -104,7 +104,7 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
       const { options, path } = this.core;
       options.telemetry?.sample({ kind: "liveBroadcast", name: subject.kind, path, detail: "", value: 1 });
       this.feed.publish(item);
-      this.local.deliver(item, shared);
+      return this.local.deliver(item, shared);
     });
   }
 

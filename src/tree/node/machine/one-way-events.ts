@@ -1,10 +1,13 @@
 /** The receiving side of `sendToNode` and `sendParent`: gives a machine the events of one call, one after the other. */
 import { textOf } from "../../../base/mishaps.js";
+import type { Clock } from "../../../base/time/clock.js";
+import { mustYield, yielded } from "../../../base/time/yielding.js";
 import type { OneWayAnswer } from "../../protocol/machine-events.js";
 
 const REASON_LENGTH_MAX = 200;
 
 export interface EventReceiver {
+  readonly clock: Clock;
   isRunning(): boolean;
   /** Processes an event. Returns a promise only if the event is validated first. @throws why it was rejected */
   take(event: unknown): unknown;
@@ -23,11 +26,15 @@ export function takeEvents(
   for (let index = from; index < events.length; index++) {
     // An event that crashes the machine must not cost the events behind it.
     if (!receiver.isRunning()) return { rejected, takenCount: index };
+    // Slow events must not add up to a stall, for which a supervisor would kill the process.
+    if (index > from && mustYield(receiver.clock))
+      return yielded("event").then(() => takeEvents(receiver, events, index, rejected));
     try {
       const taking = receiver.take(events[index]);
       if (!(taking instanceof Promise)) continue;
       const taken = taking.catch((error: unknown) => rejected.push(rejectionOf(index, error)));
-      return taken.then(() => takeEvents(receiver, events, index + 1, rejected));
+      const inTurn = taken.then(() => (mustYield(receiver.clock) ? yielded("event") : undefined));
+      return inTurn.then(() => takeEvents(receiver, events, index + 1, rejected));
     } catch (error) {
       rejected.push(rejectionOf(index, error));
     }
