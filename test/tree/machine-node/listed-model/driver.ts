@@ -37,8 +37,6 @@ export function play(history: History): Promise<Trace> {
 class Driver {
   readonly #history: History;
   readonly #clock = new SimulatedClock();
-  /** Shared, so that each incarnation draws another boot id. */
-  readonly #random = seededRandom(1);
   readonly #happenings: Happening[] = [];
   readonly #outcomes: Outcome[] = [];
   readonly #arrivals = new Map<Outcome, number[]>();
