@@ -10,6 +10,7 @@ import { applyEdit } from "./mutations/mutation.js";
 import { MUTATIONS } from "./mutations/run-mutations.js";
 import { APP_MUTATIONS } from "../chaos/app/mutations.js";
 import { AGREEMENT_MUTATIONS } from "../coordination/simulation/mutations/run-mutation.js";
+import { LISTED_MUTATIONS } from "../tree/machine-node/listed-model/mutations.js";
 import { PEAK_MUTATIONS } from "./peaks/mutations.js";
 import { RELEASE_MUTATIONS } from "./releases/mutations.js";
 
@@ -21,6 +22,7 @@ const ALL = [
   ...LINK_MUTATIONS,
   ...MACHINE_MUTATIONS,
   ...CHILDREN_MUTATIONS,
+  ...LISTED_MUTATIONS,
   ...RELEASE_MUTATIONS,
   ...AGREEMENT_MUTATIONS,
   ...APP_MUTATIONS,

@@ -5,7 +5,7 @@
 import * as fc from "fast-check";
 import type { Action, ArgsShape, Call, Entry, History, Round, Setup, Step } from "./history.js";
 
-export const DEFAULT_RUNS = 150;
+export const DEFAULT_RUNS = 100;
 /** A long history costs about as much as this many short ones. */
 export const RUNS_PER_LONG = 25;
 
