@@ -68,6 +68,21 @@ export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
     find: "this.#events.push(queued)",
     replace: "this.#events.push(queued, queued)",
   }),
+  known(
+    "done-told-as-down",
+    "nodeChildren tells a finished child as down",
+    ["lists", "kept jobs with wrong statuses"],
+    {
+      file: "src/tree/node/children/child-runs.ts",
+      find: 'this.#end(run, "done")',
+      replace: 'this.#end(run, "down")',
+    },
+  ),
+  known("events-reach-200-children", "a step's events reach only 200 targets", ["lists", "lost events to kept jobs"], {
+    file: "src/tree/node/machine/outbox.ts",
+    find: "this.#unsent.splice(0)",
+    replace: "this.#unsent.splice(0).slice(0, 200)",
+  }),
   known("release-overtakes-put", "a write leaves after a later release of a lock", ["locks", "lost updates"], {
     file: "src/coordination/store/store.ts",
     find: "const options = { until, answerBytes: answerBytesOf(request) };",

@@ -9,6 +9,7 @@ import { Deployment } from "../deployment.js";
 import type { Measures } from "../measures.js";
 import { type ActorsProgram, drawActors, runActors } from "./actors.js";
 import { type CallsProgram, drawCalls, runCalls } from "./calls.js";
+import { drawLists, type ListsProgram, runLists } from "./lists.js";
 import { drawLocks, type LocksProgram, runLocks } from "./locks.js";
 import { drawMachines, type MachinesProgram, runMachines } from "./machines.js";
 import { drawRestarts, type RestartsProgram, runRestarts } from "./restarts.js";
@@ -24,20 +25,26 @@ export type Program =
   | RestartsProgram
   | MachinesProgram
   | RetriesProgram
-  | LocksProgram;
+  | LocksProgram
+  | ListsProgram;
 
 /** Programs that put a part of the library under load, and mostly count what gets done. */
 const UNDER_LOAD = [drawCalls, drawActors, drawWork, drawStops] as const;
 /** Small programs that look at content, order and delay. */
 const IN_DETAIL = [drawRestarts, drawMachines, drawRetries, drawLocks] as const;
 
-/** Draws one program of each group. The kinds take turns, so any four seeds in a row have one program of each kind. */
+/**
+ * Draws one program of each group, and a `lists` program for an even seed. The kinds take turns, so any four seeds in a
+ * row have a program of each kind.
+ */
 export function drawPrograms(seed: number): Program[] {
-  return [UNDER_LOAD, IN_DETAIL].map((group) => (group[seed % group.length] ?? group[0])(new Dice(seed)));
+  const programs = [UNDER_LOAD, IN_DETAIL].map((group) => (group[seed % group.length] ?? group[0])(new Dice(seed)));
+  return seed % 2 === 0 ? [...programs, drawLists(new Dice(seed))] : programs;
 }
 
-/** Releases before 0.9.0 have no events between machines, and no listed children. */
+/** Releases before 0.9.0 have no events between machines, and no listed children. 0.9.0 has no `nodeChildren`. */
 export function canRun({ api }: Build, { kind }: Program): boolean {
+  if (kind === "lists") return "nodeChildren" in api;
   return kind !== "machines" || "sendToNode" in api;
 }
 
@@ -64,6 +71,8 @@ function run(deployment: Deployment, program: Program): Promise<Measures> {
       return runRestarts(deployment, program);
     case "machines":
       return runMachines(deployment, program);
+    case "lists":
+      return runLists(deployment, program);
     case "retries":
       return runRetries(deployment, program);
     case "locks":
