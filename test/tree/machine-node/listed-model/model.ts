@@ -24,6 +24,8 @@ export interface Child extends Entry {
   readonly messages: Message[];
   /** It may have to wait for a predecessor (OPEN2). */
   isSuccessor: boolean;
+  /** A message is for it, or may reach it (OPEN3), so it may start out of turn. */
+  isAwaited: boolean;
   leftMs: number;
   endedMs: number;
 }
@@ -155,7 +157,7 @@ export class Model {
     const draft = drafts.find((each) => this.#isFor(each, entry));
     if (draft !== undefined) return draft;
     const life = { incarnations: [], messages: [], isSuccessor: false, leftMs: Infinity, endedMs: Infinity };
-    const child: Child = { ...entry, ...life, copy: this.#copy, state: "waiting" };
+    const child: Child = { ...entry, ...life, copy: this.#copy, isAwaited: false, state: "waiting" };
     drafts.push(child);
     return child;
   }
@@ -189,6 +191,7 @@ export class Model {
     }
     message.wasVacant = true;
     message.bystanders.push(...this.#withId(id));
+    for (const bystander of message.bystanders) bystander.isAwaited = true;
     this.#stray(message);
   }
 
@@ -206,6 +209,7 @@ export class Model {
     message.child = child;
     message.incarnation = Math.max(0, child.incarnations.length - 1);
     child.messages.push(message);
+    child.isAwaited = true;
   }
 
   /** Rules 1 and 2 */
@@ -229,7 +233,9 @@ export class Model {
   #join(child: Child): void {
     child.isSuccessor = this.#freeAtMs(child.id) >= this.#nowMs;
     for (const { id, child: draft, bystanders } of this.#strays) {
-      if (id === child.id && (draft === null || draft.version === child.version)) bystanders.push(child);
+      if (id !== child.id || (draft !== null && draft.version !== child.version)) continue;
+      bystanders.push(child);
+      child.isAwaited = true;
     }
     for (const message of this.messages) {
       if (message.id === child.id && message.child !== child) message.successors.push(child);
@@ -295,7 +301,7 @@ export class Model {
     if (!isFirst) return;
     if (copy === this.#copy) child.copy = copy; // OPEN1
     this.#iteration.starts++;
-    if (child.messages.length === 0) this.#iteration.unawaitedStarts++;
+    if (!child.isAwaited) this.#iteration.unawaitedStarts++;
   }
 
   #objectionTo({ id, version }: Start): BrokenRule | null {
@@ -303,7 +309,7 @@ export class Model {
     if (child?.version !== version) return new BrokenRule("1 or 7", `${id} starts with unlisted version ${version}`);
     if (child.state === "ended") return new BrokenRule("8", `${id} starts although it has ended`);
     if (child.state === "started") return new BrokenRule("1, 2 or 3", `${id} starts again although its entry stays`);
-    if (child.state === "restarting" || child.isSuccessor || child.messages.length > 0) return null;
+    if (child.state === "restarting" || child.isSuccessor || child.isAwaited) return null;
     const [first] = this.#freeToStart();
     return first === child ? null : new BrokenRule("4", `${id} starts before ${first?.id}, and nothing waits for it`);
   }
@@ -343,8 +349,8 @@ export class Model {
     if (this.parent.stoppedMs !== Infinity) return;
     for (const { id, state, leftMs, messages } of this.#due) {
       if (state !== "waiting" || leftMs !== Infinity) continue;
-      const isAwaited = messages.some(({ call, iteration }) => iteration < number - 1 && (this.#isActive || !call));
-      const startsMin = (this.#isActive ? STARTS_MAX : 0) + (isAwaited ? STARTS_MAX : 0);
+      const hasWaited = messages.some(({ call, iteration }) => iteration < number - 1 && (this.#isActive || !call));
+      const startsMin = (this.#isActive ? STARTS_MAX : 0) + (hasWaited ? STARTS_MAX : 0);
       if (starts < startsMin) throw new BrokenRule("4", `${id} still waits after an iteration of ${starts} starts`);
     }
   }
