@@ -191,6 +191,7 @@ export class Model {
     }
     message.wasVacant = true;
     message.bystanders.push(...this.#withId(id));
+    for (const bystander of message.bystanders) bystander.isAwaited = true;
     this.#stray(message);
   }
 
