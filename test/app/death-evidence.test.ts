@@ -1,7 +1,7 @@
 /** What each kind of evidence moves, in virtual time. */
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
-import { liveKind } from "../../src/actors/live/live-kind.js";
+import { liveKind } from "../../src/actors/live/declare-kind.js";
 import { hostStatus } from "../../src/coordination/client/host-status.js";
 import { Fleet, runTasks, sendEvents } from "./fleet.js";
 

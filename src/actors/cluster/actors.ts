@@ -6,6 +6,7 @@ import { sleep } from "../../base/async/sleep.js";
 import { InvalidOptionError, NodeEndedError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { type KindListing, LIST_KINDS } from "../directory/protocol.js";
+import { proxyOf } from "../../tree/node/machine/family.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { known, list, positiveInteger, record } from "../../base/option-checks.js";
@@ -50,8 +51,17 @@ export function actors(node: Endpoint): Actors {
   return made;
 }
 
+/** Returns the actors as a proxy calls them in the name of a descendant, which may end meanwhile. Abort `closed` to free them. */
+export function actorsAs(proxy: Endpoint, caller: string, closed: AbortSignal): Pick<Actors, "of"> {
+  return new ActorsOfNode(proxy, runtimeOf(proxy), { caller, closed });
+}
+
+export function routerOf(node: Endpoint, kind: string): Router {
+  return ActorsOfNode.routerOf(node, kind);
+}
+
 export const deliverChunks: ChunkDelivery = (node, kind, batch, signal) =>
-  sendChunks(ActorsOfNode.routerOf(node, kind), batch, signal);
+  sendChunks(routerOf(node, kind), batch, signal);
 
 const QUEUE_MAX = 100_000;
 const LIST_PAUSE_MS = 100;
@@ -61,19 +71,22 @@ class ActorsOfNode implements Actors {
   readonly #runtime: NodeRuntime;
   readonly #ended: AbortSignal;
   readonly #clients = new Map<string, KindClient>();
+  readonly #proxy: { readonly node: Endpoint; readonly caller: string } | null;
   #hosts: Hosts | null = null;
   #keys = 0;
 
-  constructor(node: Endpoint, runtime: NodeRuntime) {
+  constructor(node: Endpoint, runtime: NodeRuntime, as?: { readonly caller: string; readonly closed: AbortSignal }) {
     const ended = new AbortController();
     const end = (): void => ended.abort(new NodeEndedError(node.path, runtime.core.whyFailed ?? "create a new one"));
+    const proxy = as === undefined ? (proxyOf(node)?.userNode as Endpoint | undefined) : node;
     this.#node = node;
     this.#runtime = runtime;
     this.#ended = ended.signal;
+    this.#proxy = proxy === undefined ? null : { node: proxy, caller: as?.caller ?? node.path };
     if (runtime.core.isOver) end();
-    else node.on("node.ended", end);
     // With one listener that stays, none is added to the signal and removed again for each call.
-    onAbort(ended.signal, () => {});
+    onAbort(ended.signal, node.on("node.ended", end));
+    if (as !== undefined) onAbort(as.closed, end);
   }
 
   static routerOf(node: Endpoint, kind: string): Router {
@@ -92,8 +105,8 @@ class ActorsOfNode implements Actors {
 
   async host(kinds: readonly ActorKind[], options: ActorHostOptions = {}): Promise<ActorHost> {
     this.#ended.throwIfAborted();
-    const routerOf = (kind: string): Router => this.#clientOf(kind).router;
-    this.#hosts ??= new Hosts({ node: this.#node, runtime: this.#runtime, ended: this.#ended, routerOf });
+    const port = { node: this.#node, runtime: this.#runtime, ended: this.#ended };
+    this.#hosts ??= new Hosts({ ...port, routerOf: (kind) => this.#clientOf(kind).router });
     return await this.#hosts.host(kinds, options);
   }
 
@@ -155,8 +168,10 @@ class ActorsOfNode implements Actors {
   #clientOf(kind: string): KindClient {
     let client = this.#clients.get(kind);
     if (client === undefined) {
-      const router = new Router(kind, this.#runtime, this.#ended);
-      const newKey = (): string => `~${this.#node.boot}.${(++this.#keys).toString(36)}`;
+      const proxy = this.#proxy && { router: routerOf(this.#proxy.node, kind), caller: this.#proxy.caller };
+      const router = new Router(kind, this.#runtime, this.#ended, proxy);
+      const own = actors(this.#node) as ActorsOfNode;
+      const newKey = (): string => `~${this.#node.boot}.${(++own.#keys).toString(36)}`;
       client = { router, calls: new ActorCalls(router), watches: new Watches(router), newKey };
       this.#clients.set(kind, client);
     }

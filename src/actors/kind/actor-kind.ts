@@ -172,6 +172,9 @@ export interface ActorKind<Machine extends AnyStateMachine = AnyStateMachine, _N
 
 type GivenRetention = Readonly<Record<string, unknown>>;
 
+/** The names of the durable kinds that this process has declared. */
+export const durableKindNames = new Set<string>();
+
 const GIVEN = new WeakMap<KindSettings, GivenRetention>();
 
 const DAY_MS = 86_400_000;
@@ -216,6 +219,7 @@ export function actorKind<Machine extends AnyStateMachine, Name extends string =
   known("options", record("options", options), OPTIONS);
   const settings = resolveSettings(options);
   GIVEN.set(settings, retentionIn(options));
+  durableKindNames.add(name);
   return Object.freeze({ name, machine, version, settings });
 }
 

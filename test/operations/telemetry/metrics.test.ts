@@ -2,7 +2,7 @@
 import { MeterProvider, MetricReader } from "@opentelemetry/sdk-metrics";
 import { expect, test } from "vitest";
 import { createMachine } from "xstate";
-import { liveKind } from "../../../src/actors/live/live-kind.js";
+import { liveKind } from "../../../src/actors/live/declare-kind.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { createNode, type Node, pool, type Telemetry } from "../../../src/index.js";
 import { openTelemetryMetrics } from "../../../src/opentelemetry.js";

@@ -63,8 +63,9 @@ export class ActorCalls implements PendingCallPort {
   constructor(router: Router) {
     this.core = router.runtime.core;
     this.#router = router;
-    addCallCounts(this.core, () => [[router.kind, this.#size]]);
+    const forgetCounts = addCallCounts(this.core, () => [[router.kind, this.#size]]);
     onAbort(router.ended, () => {
+      forgetCounts();
       for (const queue of this.#queues.values()) queue.rejectAll(router.ended.reason);
     });
   }

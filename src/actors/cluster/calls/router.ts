@@ -6,6 +6,8 @@
  * AR3. An attempt counts as not started only if the tree or the host says so.
  * AR4. After a timeout, an attempt ends as soon as its shard has another owner, however long it may take otherwise.
  * AR5. So does an attempt at a replica that has died. Either the caller or the root may be the first to know that.
+ * AR6. A child with a proxy (`tree/node/machine/family.ts`) gets its listings from the proxy's router, and the proxy makes
+ *      its calls in its name. Only a child that calls often calls by itself, because a direct route then pays off.
  */
 import { type HostEntry, ownersOf } from "../../../../machines/actors/hosts.js";
 import { placeShards } from "../../../../machines/actors/placement.js";
@@ -45,6 +47,12 @@ export interface HostCall {
 
 export type Attempt<Value> = { readonly value: Value } | { readonly mayHaveBegun: boolean };
 
+export interface RouterProxy {
+  readonly router: Router;
+  /** The path of the child. */
+  readonly caller: string;
+}
+
 export interface AttemptOptions {
   /** How long the host may hold the call on purpose, in milliseconds. */
   readonly holdMs?: number;
@@ -78,6 +86,10 @@ const LOOKUP_GAP_MS = 100;
 /** How often an attempt that follows a timeout checks whether its shard has moved, in milliseconds. */
 const MOVE_CHECK_MS = 250;
 
+/** A child calls often if it makes more than so many calls within so many milliseconds (AR6). */
+const RARE_CALLS_MAX = 20;
+const RARE_PERIOD_MS = 10_000;
+
 const NO_OPTIONS: AttemptOptions = {};
 
 export class Router {
@@ -89,6 +101,7 @@ export class Router {
   /** True while the root says that the kind has never had a host. */
   isUnknown = false;
   readonly #deaths: DeathEvidence | undefined;
+  readonly #proxy: RouterProxy | null;
   readonly #movable = new Set<MovableAttempt>();
   #hosts: readonly HostEntry[] = [];
   #routes: readonly Route[] = [];
@@ -101,7 +114,13 @@ export class Router {
   /** The slowest recent answer. Under slow commits, a shorter attempt would only time out and repeat its commit. */
   #slowest = { tookMs: 0, atMs: -Infinity };
 
-  constructor(kind: string, runtime: NodeRuntime, ended: AbortSignal) {
+  /** The root's latest answer that has hosts, and the request for the next one that a child has made. */
+  #listing: KindListing | null = null;
+  #sharedRequest: Promise<KindListing> | null = null;
+  #recent = { calls: 0, sinceMs: -Infinity, oftenUntilMs: -Infinity };
+
+  constructor(kind: string, runtime: NodeRuntime, ended: AbortSignal, proxy: RouterProxy | null = null) {
+    this.#proxy = proxy;
     this.kind = kind;
     this.runtime = runtime;
     this.ended = ended;
@@ -219,22 +238,35 @@ export class Router {
     { holdMs = 0, signal }: AttemptOptions,
   ): Promise<Reply<Value>> {
     const { core, caller } = this.runtime;
+    const proxy = this.#proxy;
+    const local = proxy?.router.runtime === this.runtime ? proxy.router.local : this.local;
     try {
-      if (path === core.path && this.local !== null) {
-        const answer = this.local.answer(operation, input, { signal: signal ?? this.ended, remainingMs: forever });
+      if (path === core.path && local !== null) {
+        const answer = local.answer(operation, input, { signal: signal ?? this.ended, remainingMs: forever });
         return (signal === undefined ? answer : unlessAborted(answer, signal)) as Promise<Reply<Value>>;
       }
       const timeoutMs = holdMs + exponentialDelayMs(this.#firstAttemptMs, ATTEMPT_MAX_MS, route.timeouts);
       const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
       const [name, sent] = toEnvelope(operation, input);
-      const reply = inBackground<Reply<Value>>(core, () =>
-        caller.call(path, actorOperation(this.kind, name), sent, options),
-      );
+      const command = actorOperation(this.kind, name);
+      const via = proxy?.router.runtime;
+      const reply: Promise<Reply<Value>> =
+        proxy === null || via === undefined || (via !== this.runtime && this.#callsOften())
+          ? inBackground(core, () => caller.call(path, command, sent, options))
+          : inBackground(via.core, () => via.caller.callAs(proxy.caller, path, command, sent, options));
       if (holdMs === 0) this.#measure(reply);
       return reply;
     } catch (error) {
       return Promise.reject(toError(error));
     }
+  }
+
+  /** Counts a call (AR6). */
+  #callsOften(): boolean {
+    const nowMs = this.clock.now();
+    if (nowMs - this.#recent.sinceMs >= RARE_PERIOD_MS) this.#recent = { ...this.#recent, calls: 0, sinceMs: nowMs };
+    if (++this.#recent.calls > RARE_CALLS_MAX) this.#recent.oftenUntilMs = nowMs + RARE_PERIOD_MS;
+    return nowMs < this.#recent.oftenUntilMs;
   }
 
   get #slowestMs(): number {
@@ -321,10 +353,23 @@ export class Router {
 
   /** Asks the root for the hosts once. */
   async lookUp(): Promise<void> {
-    const { hosts, isKnown } = await askDirectory<KindListing>(this.runtime, actorOperation(this.kind, "hosts"));
+    const proxy = this.#proxy?.router;
+    const { hosts, isKnown } = await (proxy === undefined ? this.#askRoot() : proxy.#share(this.shards === 0));
     this.#hasLookupFailed = false;
     this.isUnknown = !isKnown && this.shards === 0;
     this.learn(hosts);
+  }
+
+  async #askRoot(): Promise<KindListing> {
+    const listing = await askDirectory<KindListing>(this.runtime, actorOperation(this.kind, "hosts"));
+    this.#listing = listing.hosts.length > 0 ? listing : null;
+    return listing;
+  }
+
+  /** A child's first listing may be old, as any route may be (AR1). */
+  #share(isFirst: boolean): KindListing | Promise<KindListing> {
+    if (isFirst && this.#listing !== null) return this.#listing;
+    return (this.#sharedRequest ??= this.#askRoot().finally(() => (this.#sharedRequest = null)));
   }
 }
 

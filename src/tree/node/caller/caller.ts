@@ -174,6 +174,17 @@ export class Caller implements DispatchPort {
     });
   }
 
+  /** Calls in the name of a descendant, and so through the tree: a direct route would give the call this node's name. */
+  callAs<Output>(caller: string, path: string, name: string, input: unknown, options: CommandOptions): Promise<Output> {
+    return new Promise((resolve: (value: Output) => void, reject) => {
+      const id = this.#ids.next();
+      const call = prepareCall(this.core, path, name, input, options, { caller, correlationId: id, hops: 0 });
+      this.#requireStarted();
+      const taker = new ValuePromise(this, resolve, reject, options.signal);
+      new Dispatch(this, call, this.#port.work.wayTo(path, name), id, taker).start(options.signal);
+    });
+  }
+
   #below(target: string): Destination {
     return { way: this.#port.work.router, target, isElsewhere: false };
   }

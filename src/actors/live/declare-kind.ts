@@ -1,0 +1,45 @@
+/** Declares a kind of live actor. */
+import type { AnyStateMachine, ContextFrom } from "xstate";
+import { callable, known, oneOf, positiveInteger, record } from "../../base/option-checks.js";
+import { assertSchema } from "../../tree/node/options/commands.js";
+import { assertSupportedMachine } from "../../tree/statechart/xstate-version.js";
+import { assertKindName } from "../kind/actor-kind.js";
+import { declaredKindNames } from "./kind-names.js";
+import type { LiveKind, LiveKindOptions, LiveKindSettings } from "./live-kind.js";
+import { type LiveSender, liveSenders } from "./live-senders.js";
+import { liveActors } from "./live.js";
+
+/**
+ * Declares a kind of live actor: a machine that runs in the replica that starts it, and that any replica can reach by its
+ * id. Nothing about it is stored. Use it with `app.live.of(kind)`.
+ *
+ * @throws InvalidOptionError
+ */
+export function liveKind<Machine extends AnyStateMachine, Context = ContextFrom<Machine>>(
+  name: string,
+  machine: Machine,
+  options: LiveKindOptions<Machine, Context> = {},
+): LiveKind<Machine, Context> {
+  assertKindName("name", name);
+  assertSupportedMachine("machine", machine);
+  known("options", record("options", options), ["publicContext", "events", "restart", "actorsMax", "queueMax"]);
+  const { publicContext, events, restart = "temporary", actorsMax = 100_000, queueMax = 10_000 } = options;
+  if (events !== undefined) assertSchema("events", events);
+  const settings: LiveKindSettings<Context> = {
+    publicContext: publicContext === undefined ? undefined : callable("publicContext", publicContext),
+    events,
+    validationTimeoutMs: 10_000,
+    restart: oneOf("restart", restart, ["temporary", "transient"]),
+    actorsMax: positiveInteger("actorsMax", actorsMax),
+    queueMax: positiveInteger("queueMax", queueMax),
+  };
+  declaredKindNames.add(name);
+  const kind = Object.freeze({ name, machine, settings });
+  const send: LiveSender = (node, id, event) =>
+    liveActors(node)
+      .of(kind)
+      .send(id, event as never);
+  liveSenders.byName.set(name, send);
+  liveSenders.bySettings.set(settings, send);
+  return kind;
+}

@@ -1,0 +1,37 @@
+/** The messages of `sendToActor` that a node has in flight. They delay its stop briefly, so that the last ones arrive. */
+import { atMost } from "../../base/async/sleep.js";
+import { addService } from "../../tree/node/core/services.js";
+import type { Endpoint } from "../../tree/node/node.js";
+
+/** How long they may delay each of two phases of the stop, in milliseconds. */
+const LAST_MESSAGES_MS = 2_000;
+
+export class LastMessages {
+  readonly #node: Endpoint;
+  readonly #inFlight = new Set<Promise<unknown>>();
+  #holdsStop = false;
+
+  constructor(node: Endpoint) {
+    this.#node = node;
+  }
+
+  get size(): number {
+    return this.#inFlight.size;
+  }
+
+  /** `message` must not reject. */
+  add(message: Promise<unknown>): void {
+    this.#inFlight.add(message);
+    void message.then(() => this.#inFlight.delete(message));
+    if (this.#holdsStop) return;
+    this.#holdsStop = true;
+    const wait = (): Promise<void> => atMost(this.#node.clock, LAST_MESSAGES_MS, this.delivered());
+    // The node's own actors take messages until the first phase has ended, and its children stop before the second.
+    addService(this.#node, { prepareStop: wait, lastAnswers: wait });
+  }
+
+  /** Resolves when the messages that are in flight now have been applied or given up. */
+  async delivered(): Promise<void> {
+    await Promise.all(this.#inFlight);
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * Delivers what the machines of one node send to live actors with `sendToActor`: in order, and at most once. A live actor
+ * is often away, so lost events are logged as sparingly as those of `sendToNode`.
+ */
+import type { AnyEventObject } from "xstate";
+import { runDetached } from "../../base/async-context.js";
+import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
+import { DroppedEvents } from "../../tree/node/machine/dropped-events.js";
+import { copyOfEvent } from "../../tree/node/machine/event-copy.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { routerOf } from "../cluster/actors.js";
+import { LastMessages } from "./last-messages.js";
+import type { LiveSender } from "./live-senders.js";
+
+/** For how long the root's word counts that no durable kind has a name, in milliseconds. */
+const VERDICT_MS = 10_000;
+const OF_THE_VIEW: ReadonlySet<string> = new Set(["ACTOR_NOT_STORABLE", "ACTOR_TOO_LARGE"]);
+
+export interface LiveMessage {
+  readonly kind: string;
+  readonly id: string;
+  readonly event: AnyEventObject;
+}
+
+interface Verdict {
+  readonly isLive: Promise<boolean>;
+  untilMs: number;
+}
+
+const outboxes = new WeakMap<Endpoint, LiveOutbox>();
+
+export function liveOutboxOf(node: Endpoint): LiveOutbox {
+  const outbox = outboxes.get(node) ?? new LiveOutbox(node);
+  outboxes.set(node, outbox);
+  return outbox;
+}
+
+class LiveOutbox {
+  readonly #node: Endpoint;
+  readonly #inFlight: LastMessages;
+  readonly #dropped: DroppedEvents;
+  /** By the name of the kind. */
+  readonly #verdicts = new Map<string, Verdict>();
+
+  constructor(node: Endpoint) {
+    const { core, ending } = runtimeOf(node);
+    this.#node = node;
+    this.#inFlight = new LastMessages(node);
+    this.#dropped = new DroppedEvents(core, () => ending.departure.why !== "" && core.options.transport.connected);
+  }
+
+  /** `asDurable` is given for a kind's bare name, which a durable kind of another process may have too. */
+  send({ kind, id, event }: LiveMessage, sender: LiveSender, asDurable?: (copy: AnyEventObject) => void): void {
+    const copy = copyOfEvent(event);
+    const isLive = asDurable === undefined ? true : this.#isLive(kind);
+    const deliver = async (): Promise<unknown> => {
+      if (!(await isLive)) return asDurable?.(copy);
+      // A receiver in this process would otherwise take its step inside the sender's.
+      await new Promise<void>((resolve) => this.#node.clock.defer(resolve));
+      return sender(this.#node, id, copy);
+    };
+    const drop = (error: unknown): void => {
+      const wasApplied = OF_THE_VIEW.has(codeOf(error)) && propertyOf(error, "outcome") === "unknown";
+      if (!wasApplied) this.#dropped.add(`${kind}/${id}`, [{ event }], textOf(error));
+    };
+    this.#inFlight.add(runDetached(deliver).catch(drop));
+  }
+
+  /** A new question follows only the answer to the last one, so the events keep their order. */
+  #isLive(kind: string): Promise<boolean> {
+    const { clock } = this.#node;
+    const last = this.#verdicts.get(kind);
+    if (last !== undefined && clock.now() < last.untilMs) return last.isLive;
+    const router = routerOf(this.#node, kind);
+    const answered = router.lookUp().then(() => router.isUnknown);
+    const verdict = { isLive: answered.catch(() => last?.isLive ?? false), untilMs: Infinity };
+    void verdict.isLive.then(() => (verdict.untilMs = clock.now() + VERDICT_MS));
+    this.#verdicts.set(kind, verdict);
+    return verdict.isLive;
+  }
+}
