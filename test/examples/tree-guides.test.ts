@@ -100,13 +100,17 @@ test(
   },
 );
 
-test.for(["shop.test.mts", "pump.test.mts"])("the generated tests of %s pass", { timeout: 120_000 }, async (file) => {
-  const args = ["--import", "tsx", "--test-reporter=tap", file];
-  const { stdout } = await promisify(execFile)(process.execPath, args, {
-    cwd: filesOf("reference/model-based-tests.md"),
-  });
-  expect(stdout).toMatch(/^# pass [1-9]\d*\n# fail 0$/m);
-});
+test.for(["shop.test.mts", "desk.test.mts", "pump.test.mts"])(
+  "the generated tests of %s pass",
+  { timeout: 120_000 },
+  async (file) => {
+    const args = ["--import", "tsx", "--test-reporter=tap", file];
+    const { stdout } = await promisify(execFile)(process.execPath, args, {
+      cwd: filesOf("reference/model-based-tests.md"),
+    });
+    expect(stdout).toMatch(/^# pass [1-9]\d*\n# fail 0$/m);
+  },
+);
 
 test("the paths of the coordination machine pass under Vitest", { timeout: 120_000 }, async () => {
   const cwd = filesOf("reference/model-based-tests.md");

@@ -1,0 +1,234 @@
+/** `testNode` with `races`: what it finds, what it must not report, and what its failures show. */
+import assert from "node:assert/strict";
+import { describe, expect, it } from "vitest";
+import { assign, createMachine, fromCallback, fromPromise, sendParent, setup, spawnChild } from "xstate";
+import { callTree, createNode, nodeChildren, nodeDocument, sendToNode } from "../../src/index.js";
+import { testNode } from "../../src/testing/index.js";
+
+const RACES = { subtree: true, races: true };
+const failureOf = (test: Promise<unknown>): Promise<string> =>
+  test.then(
+    () => "",
+    (error: Error) => error.message,
+  );
+const tree = (options: object) => (here) => createNode({ path: "top", ...options, ...here });
+
+describe("an answer that crosses a repeated request", () => {
+  const desk = createMachine({
+    initial: "idle",
+    states: {
+      idle: { on: { order: "asking" } },
+      asking: {
+        entry: sendToNode("ledger", { type: "book" }),
+        on: { booked: "served" },
+        after: { 2_000: { target: "asking", reenter: true } },
+      },
+      served: {},
+    },
+  });
+
+  function run(isFixed: boolean, more: object, isListed = false) {
+    let bookings = 0;
+    const answer = sendParent({ type: "booked" });
+    const again = { guard: () => isFixed && bookings > 0, actions: answer };
+    const ledger = createMachine({ on: { book: [again, { actions: [() => void bookings++, answer] }] } });
+    const listed = {
+      machineOptions: { children: () => [{ id: "ledger" }] },
+      supervision: { template: { machine: ledger } },
+    };
+    const create = (here) => {
+      bookings = 0;
+      return tree({ machine: desk, ...(isListed ? listed : { children: [{ id: "ledger", machine: ledger }] }) })(here);
+    };
+    const check = () => assert.ok(bookings <= 1, "booked twice");
+    return testNode(create, { subtree: true, events: [{ type: "order" }], check, maxSteps: 200, ...more });
+  }
+
+  it.each([false, true])("is found and replayed, with its arrivals (listed: %s)", async (isListed) => {
+    const failure = await failureOf(run(false, RACES, isListed));
+    expect(failure).toContain("booked twice");
+    expect(failure).toMatch(/after 2 s[^]*top\.ledger gets book [^]*top\.ledger gets book /);
+    expect(await failureOf(run(false, { ...RACES, replay: failure }, isListed))).toBe(failure);
+  });
+
+  it("passes without races, where its handler is untaken", async () => {
+    expect(await failureOf(run(false, {}))).toBe("");
+    expect((await run(true, {})).untaken).toHaveLength(2);
+  });
+
+  it("passes once it is fixed, and takes every transition", async () => {
+    expect((await run(true, RACES)).untaken).toEqual([]);
+  });
+});
+
+describe("a crash", () => {
+  const line = (number: number) => sendToNode("copy", { type: "line", number });
+  const states = {
+    empty: { on: { write: "one" } },
+    one: { entry: line(1), on: { write: "two" } },
+    two: { entry: line(2) },
+  };
+  const source = createMachine({ initial: "empty", states });
+
+  function copying(check: (file: number[], situation) => void, more = {}) {
+    let file: number[] = [];
+    const copy = createMachine({ on: { line: { actions: ({ event }) => void file.push(event["number"]) } } });
+    const create = (here) => {
+      file = [];
+      return tree({ machine: source, children: [{ id: "copy", machine: copy }], ...more })(here);
+    };
+    return testNode(create, { ...RACES, events: [{ type: "write" }], check: (_, situation) => check(file, situation) });
+  }
+
+  it("may lose the events on their way, and the failure shows which", async () => {
+    const failure = await failureOf(copying((file) => assert.notEqual(file[0], 2)));
+    expect(failure).toMatch(/top\.copy crashes, which loses line { number: 1 } for top\.copy/);
+  });
+
+  it("never repeats or reorders an event, and the search ends", async () => {
+    const report = await copying((file) =>
+      assert.deepEqual(
+        file,
+        [...new Set(file)].toSorted((a, b) => a - b),
+      ),
+    );
+    expect(report.isComplete).toBe(true);
+  });
+
+  it("is unsettled until the restart, also if the parent stays SYNCHRONIZED", async () => {
+    const seen = new Set<string>();
+    const note = (_, { views, isSettled, hasStopped, before }): void => {
+      if (!hasStopped && before) seen.add(`${isSettled} ${views["top.copy"]?.status === "active"}`);
+    };
+    await copying(note, { thresholds: { degraded: { count: 2 }, failed: { count: 3 } } });
+    expect([...seen]).toEqual(expect.arrayContaining(["false false", "false true", "true true"]));
+  });
+});
+
+it("lets time pass between the steps of a single machine, which is always settled", async () => {
+  const machine = createMachine({
+    initial: "open",
+    states: {
+      open: {
+        after: { 600_000: "expired" },
+        initial: "choosing",
+        states: {
+          choosing: { on: { pay: "paying" } },
+          paying: { entry: sendParent({ type: "paying" }), after: { 60_000: "#paid" } },
+        },
+      },
+      paid: { id: "paid" },
+      expired: {},
+    },
+  });
+  const check = (_, { view, before, isSettled }): void => {
+    assert.ok(isSettled);
+    assert.ok(view.value !== "expired" || before?.value.open !== "paying", "abandoned");
+  };
+  const create = (here) => createNode({ path: "top.offer", machine, ...here });
+  const options = { events: [{ type: "pay" }], check, maxSteps: 200 };
+  expect(await failureOf(testNode(create, options))).toBe("");
+  expect(await failureOf(testNode(create, { ...options, races: true }))).toMatch(/time passes[^]*abandoned/);
+});
+
+it.each([1, 2, 3])(
+  "accepts documents, stand-ins, callTree, and children that finish or are unlisted (seed %i)",
+  async (seed) => {
+    const job = setup({ actors: { nodeDocument, work: fromPromise(async () => {}) } }).createMachine({
+      initial: "working",
+      invoke: { src: "nodeDocument" },
+      states: {
+        working: { invoke: { src: "work", onDone: "over" } },
+        over: { type: "final", entry: sendParent({ type: "result" }) },
+      },
+    });
+    const machine = setup({
+      actors: { nodeChildren, nodeDocument, price: callTree("shop.top.prices", "price") },
+    }).createMachine({
+      context: { plan: 0 },
+      invoke: [{ src: "nodeChildren" }, { src: "nodeDocument" }],
+      on: { "node.document": { actions: assign({ plan: ({ event }) => event["document"] }) } },
+      initial: "idle",
+      states: {
+        idle: { on: { go: "pricing" } },
+        pricing: {
+          entry: sendToNode("prices", { type: "note" }),
+          invoke: { src: "price", onDone: "busy", onError: "idle" },
+        },
+        busy: {
+          entry: sendToNode("job", { type: "hello" }),
+          on: { cancel: "idle", "node.child": { guard: ({ event }) => event["status"] === "done", target: "idle" } },
+        },
+      },
+    });
+    const create = (here) =>
+      createNode({
+        path: "shop.top",
+        machine,
+        children: [{ id: "prices" }],
+        machineOptions: {
+          children: ({ value }) => (value === "busy" ? [{ id: "job" }] : []),
+          document: ({ context }) => context.plan,
+        },
+        supervision: { template: { machine: job } },
+        ...here,
+      });
+    let unsettled = 0;
+    const report = await testNode(create, {
+      ...RACES,
+      seed,
+      maxSteps: 250,
+      events: [{ type: "go" }, { type: "cancel" }],
+      documents: [1],
+      invocations: { work: [{ output: undefined }] },
+      standIns: { prices: { commands: { price: () => 5 } } },
+      check(node, { view, children, isSettled, hasStopped }) {
+        unsettled += Number(!isSettled);
+        if (isSettled && !hasStopped && node.state === "SYNCHRONIZED")
+          assert.deepEqual(children.toSorted(), view.value === "busy" ? ["job", "prices"] : ["prices"]);
+      },
+    });
+    expect([report.unreached, unsettled > 0]).toEqual([[], true]);
+  },
+);
+
+it("fails no seed for an event that is repeated after a restart, without races", async () => {
+  const fan = createMachine({ initial: "off", states: { off: { on: { run: "on" } }, on: {} } });
+  const run = sendToNode("fan", { type: "run" });
+  const on = { "node.child": { guard: ({ event }) => event.status === "down", actions: run } };
+  const create = tree({
+    machine: createMachine({ entry: run, invoke: { src: nodeChildren }, on }),
+    children: [{ id: "fan", machine: fan }],
+  });
+  const check = (node, { views, hasStopped }): void =>
+    assert.ok(hasStopped || node.state !== "SYNCHRONIZED" || views["top.fan"]?.value === "on");
+  const seeds = Array.from({ length: 10 }, (_, seed) => seed + 1);
+  for (const seed of seeds) expect(await failureOf(testNode(create, { subtree: true, seed, check }))).toBe("");
+});
+
+it("crashes a descendant with every context before it says that it is complete", async () => {
+  const worker = createMachine({ on: { job: {} } });
+  const count = assign({ attempts: ({ context }) => context.attempts + 1 });
+  const machine = createMachine({
+    context: { attempts: 0 },
+    invoke: { src: nodeChildren },
+    on: {
+      failed: { guard: ({ context }) => context.attempts < 3, actions: count },
+      "node.child": { guard: ({ event }) => event["status"] === "down", actions: count },
+    },
+  });
+  const check = (node, { view }): void =>
+    assert.ok(view.context.attempts <= 3 || node.state !== "SYNCHRONIZED", "a fourth");
+  const test = testNode(tree({ machine, children: [{ id: "worker", machine: worker }] }), {
+    subtree: true,
+    events: [{ type: "failed" }],
+    check,
+  });
+  expect(await failureOf(test)).toContain("a fourth");
+});
+
+it("names an actor without an id once", async () => {
+  const states = { waiting: { entry: spawnChild(fromCallback(() => {})), on: { never: "end" } }, end: {} };
+  const report = await testNode(tree({ machine: createMachine({ initial: "waiting", states }) }), { maxSteps: 100 });
+  expect(report.withoutStandIn).toEqual(["(spawned without an id)"]);
+});
