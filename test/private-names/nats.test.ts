@@ -1,22 +1,18 @@
 /** The private names of the NATS clients that `nats-client.ts` and `nats-dialer.ts` use. Most uses ignore a missing one. */
 import { Socket } from "node:net";
-import { connect } from "@nats-io/transport-node";
 import { NodeTransport, nodeResolveHost } from "@nats-io/transport-node/lib/node_transport.js";
-import { connect as connectV2 } from "nats";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { propertyOf } from "../../src/base/mishaps.js";
 import { lastErrorOf, pendingPong, restoreListedServers } from "../../src/tree/transport/nats-client.js";
 import { NatsDialer } from "../../src/tree/transport/nats-dialer.js";
+import { CLIENT_VERSIONS } from "../nats/client-versions.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { startTcpProxy } from "../support/tcp-proxy.js";
 
 const server = await startNatsServer({ config: "max_subscriptions: 1" });
 afterAll(() => server.stop());
 
-describe.each([
-  [3, connect],
-  [2, connectV2],
-])("a connection of version %i", (_, connectTo) => {
+describe.each(CLIENT_VERSIONS)("a connection of version %s", (_, connectTo) => {
   async function open(port: number = server.port) {
     const connection = await connectTo({ servers: `localhost:${port}`, inboxPrefix: "_OWN", reconnectTimeWait: 1 });
     onTestFinished(() => connection.close());
@@ -75,6 +71,9 @@ it("version 3 opens each socket through the transport factory and dial", async (
   expect(NodeTransport.prototype).toHaveProperty("tlsFirst", expect.any(Function));
   expect(NodeTransport.prototype).toHaveProperty("peekInfo", expect.any(Function));
   expect(NodeTransport.prototype).toHaveProperty("setupHandlers", expect.any(Function));
+  expect(NodeTransport.prototype).toHaveProperty("startTLS", expect.any(Function));
+  expect(NodeTransport.prototype).toHaveProperty("loadClientCerts", expect.any(Function));
+  expect(connection).toHaveProperty("protocol.server", expect.objectContaining({ tlsName: "", gossiped: false }));
   expect(new NodeTransport()).toMatchObject({ yields: [], closeError: undefined, signal: expect.any(Promise) });
   expect(nodeResolveHost).toBeTypeOf("function");
 });
