@@ -1,7 +1,7 @@
 /** Words for the states and events of users' machines, for nodes and durable actors alike. */
 import type { StateValue } from "xstate";
 import { hasTransitionFor, type MachineChart } from "../../tree/statechart/describe.js";
-import { activeStates, innermostStates } from "../../tree/statechart/view.js";
+import { activeStates, innermostStates, isReservedType } from "../../tree/statechart/view.js";
 
 /** The innermost active states: `paid.packing`, or `lamp.on, fan.off` for parallel states. */
 export function stateText(value: StateValue): string {
@@ -17,7 +17,7 @@ export function innermostText(paths: readonly string[]): string {
 export function eventText(chart: MachineChart | null, type: string): string {
   if (type === "xstate.init") return "(start)";
   if (type === "xstate.stop") return "(stop)";
-  if (!type.startsWith("xstate.")) return type;
+  if (!isReservedType(type)) return type;
   const transition = chart?.transitions.find(({ event }) => event === type);
   if (transition === undefined) return type;
   return transition.from === "" ? transition.label : `${transition.label} in ${transition.from}`;

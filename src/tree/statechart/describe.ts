@@ -1,7 +1,7 @@
 /** Describes a user's machine as plain JSON, so that tools can draw it without importing it. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
-import { statePath } from "./view.js";
+import { isForCallers, ROUTE_EVENT, statePath } from "./view.js";
 
 /** The states, transitions and events of a machine. */
 export interface MachineChart {
@@ -66,7 +66,7 @@ export function describeMachine(machine: AnyStateMachine): MachineChart {
 function chartOf(machine: AnyStateMachine): MachineChart {
   const nodes = withDescendants(machine.root);
   const transitions = nodes.flatMap(transitionsOf);
-  const events = transitions.map(({ event }) => event).filter((type) => !/^$|^xstate\.|\*$/.test(type));
+  const events = transitions.map(({ event }) => event).filter((type) => isForCallers(type) && !type.endsWith("*"));
   return {
     id: machine.id,
     version: machine.version ?? null,
@@ -113,14 +113,25 @@ export function definitionsOf(node: AnyStateNode): AnyTransitionDefinition[] {
 }
 
 function transitionsOf(node: AnyStateNode): TransitionDescription[] {
-  return definitionsOf(node).map(({ target = [], eventType, guard, actions }) => ({
-    from: statePath(node.path),
-    to: target.map(({ path }) => statePath(path)),
-    event: eventType,
-    label: labelOf(node, eventType),
-    guard: guard === undefined ? null : nameOf(guard, "guard"),
-    actions: actionNames(actions),
-  }));
+  return definitionsOf(node).map((definition) => {
+    const { target = [], eventType, actions } = definition;
+    const guard = writtenGuardOf(definition);
+    return {
+      from: statePath(node.path),
+      to: target.map(({ path }) => statePath(path)),
+      event: eventType,
+      label: labelOf(node, eventType),
+      guard: guard === undefined ? null : nameOf(guard, "guard"),
+      actions: actionNames(actions),
+    };
+  });
+}
+
+/** XState gives each route a guard of its own, which compares the event's `to` with the state's id. */
+function writtenGuardOf({ eventType, source, target, guard }: AnyTransitionDefinition): unknown {
+  if (eventType !== ROUTE_EVENT || source.parent !== undefined) return guard;
+  const route = propertyOf(target?.[0]?.config, "route");
+  return route === undefined ? guard : propertyOf(route, "guard");
 }
 
 function labelOf(node: AnyStateNode, eventType: string): string {
@@ -181,5 +192,5 @@ export function hasTransitionFor({ transitions }: MachineChart, type: string): b
  */
 export function takesEvents({ transitions }: MachineChart, states: readonly string[]): boolean {
   const active = new Set(["", ...states]);
-  return transitions.some(({ from, event }) => active.has(from) && !/^$|^xstate\./.test(event));
+  return transitions.some(({ from, event }) => active.has(from) && isForCallers(event));
 }

@@ -51,11 +51,25 @@ export function isStateValue(value: unknown): value is StateValue {
   );
 }
 
+/** The event that takes a machine to a state with `route`. It is the only one of XState's own that callers send. */
+export const ROUTE_EVENT = "xstate.route";
+
+/** Whether only XState itself may send events of this type. */
+export function isReservedType(type: string): boolean {
+  return type.startsWith("xstate.") && type !== ROUTE_EVENT;
+}
+
+/** Whether a caller can cause a transition with this event. That of `always` is empty. */
+export function isForCallers(descriptor: string): boolean {
+  return descriptor !== "" && !isReservedType(descriptor);
+}
+
 /** Returns why callers may not send this event, or null if they may. */
 export function eventProblem(event: unknown): string | null {
   const type: unknown = typeof event === "object" && event !== null && "type" in event ? event.type : undefined;
   if (typeof type !== "string" || type === "")
     return 'an event must be an object with a type, such as { type: "start" }';
-  if (type.startsWith("xstate.")) return 'event types that begin with "xstate." are reserved for XState';
+  if (isReservedType(type))
+    return 'event types that begin with "xstate." are reserved for XState, except "xstate.route"';
   return type === "*" ? 'the event type "*" is reserved for wildcard transitions' : null;
 }

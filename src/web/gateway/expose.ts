@@ -7,7 +7,7 @@ import type { KindTypes } from "../browser/wire.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { callable, known, list, record } from "../../base/option-checks.js";
-import { eventProblem, type StateOf } from "../../tree/statechart/view.js";
+import { eventProblem, ROUTE_EVENT, type StateOf } from "../../tree/statechart/view.js";
 
 /** What `allow` decides on. */
 export interface ActorAccess<User> {
@@ -154,11 +154,18 @@ export function expose<
 function checkRule([type, rule]: readonly [string, unknown]): readonly [string, EventRule] {
   checkType("events", type);
   const isSchema = typeof propertyOf(propertyOf(rule, "~standard"), "validate") === "function";
+  // The rule `true` passes on only the type, so no route would ever be taken.
+  if (type === ROUTE_EVENT && !isSchema)
+    throw new InvalidOptionError(`events.${type}`, rule, "a Standard Schema that lists the allowed values of `to`");
   if (rule === true || isSchema) return [type, rule as EventRule];
   throw new InvalidOptionError(`events.${type}`, rule, "true or a Standard Schema, such as one of zod or valibot");
 }
 
 function checkType(option: string, type: string): string {
   if (eventProblem({ type }) === null) return type;
-  throw new InvalidOptionError(option, type, 'an event type other than "*" and those that begin with "xstate."');
+  throw new InvalidOptionError(
+    option,
+    type,
+    'an event type other than "*" and those that begin with "xstate.", except "xstate.route"',
+  );
 }

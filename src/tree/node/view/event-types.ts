@@ -10,6 +10,7 @@ import { sendableText } from "../../protocol/fields.js";
 import { MACHINE_SEND, ONE_WAY } from "../../protocol/machine-events.js";
 import type { Message } from "../../protocol/messages.js";
 import { decodeOrNull } from "../../protocol/payload.js";
+import { isReservedType } from "../../statechart/view.js";
 
 const TYPE_LENGTH_MAX = 100;
 
@@ -38,7 +39,7 @@ export function sentEventsOf(message: Message, typesMax: number): SentEvents | n
 /** The machine rejects XState's own types, so they must not look as if they had happened. */
 function isEvent(value: unknown): value is { readonly type: string } {
   const type = propertyOf(value, "type");
-  return typeof type === "string" && type !== "" && !type.startsWith("xstate.");
+  return typeof type === "string" && type !== "" && !isReservedType(type);
 }
 
 /** A secret is removed before the cut, which could make it unrecognizable. */
