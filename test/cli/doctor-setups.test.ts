@@ -7,6 +7,7 @@ import { checkDurability, type Varz } from "../../src/cli/doctor/monitor.js";
 import { whyStuck } from "../../src/operations/observe/problems/runs.js";
 import { createNode, elect, memoryLog, memoryTransport } from "../../src/index.js";
 import { formatNatsPermissions, jetStreamLog, type JetStreamLogOptions, natsPermissions } from "../../src/nats.js";
+import { postgresLog } from "../../src/postgres.js";
 import { hosting, schedules, tasks } from "../../src/services.js";
 import { postgresState, workflows } from "../../src/workflows.js";
 import { ask, connect, isAtLeast, QUICK } from "../nats/jet-stream-kit.js";
@@ -171,4 +172,26 @@ test("PostgreSQL: a stuck run, a read-only database, and a server without SSL", 
     /\npostgres fail transactions are read-only/,
   );
   expect(await check("&sslmode=verify-full")).toMatch(/\npostgres fail .*SSL.* check sslmode/);
+});
+
+test("a server without JetStream is no cause for a warning if the log is on PostgreSQL", async () => {
+  const { url } = await start({ jetstream: false });
+  await using postgres = await startPostgres(await findPostgres());
+  const { connectionString } = postgres;
+  const withDatabase = { NATS_URL: url, FRACTAL_TREE_POSTGRES_URL: connectionString };
+  expect(await examined(withDatabase, "--node", "shop")).toContain("log warn the server has no JetStream");
+
+  await using log = postgresLog({ connectionString });
+  await using root = createNode({
+    path: "shop",
+    transport: await connect(url, { tree: "shop" }),
+    logger: "silent",
+    ...hosting(log),
+  });
+  await root.start();
+  expect(await examined(withDatabase, "--node", "shop")).toContain("log ok the log shop is on PostgreSQL");
+  vi.unstubAllEnvs();
+  const said = await examined({ NATS_URL: url });
+  expect(said).toContain("log skip the root's services answer");
+  expect(said).not.toContain("warn");
 });

@@ -46,6 +46,12 @@ export async function checkDatabase(session: SqlSession): Promise<Finding> {
   );
 }
 
+/** Whether a `postgresLog` keeps a log of this name in the schema. Rejects if the schema has no logs at all. */
+export async function hasLog(session: SqlSession, schema: string, name: string): Promise<boolean> {
+  const statement = `select to_json(name)::text as json from ${quotedSchema(schema)}.logs where name = $1`;
+  return (await queryJson(session, statement, [name])).length > 0;
+}
+
 /** Checks the database in which a tree keeps its workflow runs, once its tables are known to be up to date. */
 export async function checkWritable(session: SqlSession): Promise<Finding> {
   const server = await readServer(session);

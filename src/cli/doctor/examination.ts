@@ -7,7 +7,7 @@ import { clientPermissions, type NatsPermissions } from "../../tree/transport/na
 import { addressesOf } from "../../tree/transport/server-list.js";
 import { postgresState, type PostgresStateOptions } from "../../workflows/state/postgres-state.js";
 import { silentRootAdvice, withSession } from "../storage.js";
-import { checkWritable } from "./database.js";
+import { checkWritable, hasLog } from "./database.js";
 import type { Finding } from "./finding.js";
 import { type Line, openLine, openLineTo } from "./line.js";
 import { checkMonitor, isLeaf, type Varz } from "./monitor.js";
@@ -15,7 +15,7 @@ import { checkPermissions, refusedOf } from "./permissions.js";
 import { checkRuns } from "./runs.js";
 import { checkCluster, checkNode, checkServer } from "./servers.js";
 import { checkSplit } from "./split.js";
-import { StreamChecks } from "./stream.js";
+import { NO_JETSTREAM, StreamChecks } from "./stream.js";
 import { checkTree } from "./tree.js";
 
 export interface Examination {
@@ -86,7 +86,35 @@ export async function* examineNats(plan: Examination): AsyncIterable<Finding> {
       return checked.findings;
     });
   }
-  if (infos.length > 0) yield* examineTree(plan, varz);
+  if (infos.length > 0) yield* withLogElsewhere(plan, examineTree(plan, varz));
+}
+
+/** Withdraws the warning of missing JetStream if the root does not need it. The findings keep their order. */
+async function* withLogElsewhere(plan: Examination, findings: AsyncIterable<Finding>): AsyncIterable<Finding> {
+  const held: Finding[] = [];
+  for await (const finding of findings) {
+    if (finding === NO_JETSTREAM || held.length > 0) held.push(finding);
+    else yield finding;
+  }
+  if (held.length === 0) return;
+  const elsewhere = await findLog(plan, held);
+  yield* held.map((finding) => (finding === NO_JETSTREAM ? (elsewhere ?? finding) : finding));
+}
+
+async function findLog(
+  { root, postgres, timeoutMs }: Examination,
+  others: readonly Finding[],
+): Promise<Finding | null> {
+  if (postgres !== undefined) {
+    const { connectionString = "", schema = "fractal_tree" } = postgres;
+    // The check of PostgreSQL reports why the database cannot be read.
+    const reading = withSession({ connectionString }, timeoutMs, (session) => hasLog(session, schema, root));
+    if (await reading.catch(() => false))
+      return { check: "log", status: "ok", found: `the log ${root} is on PostgreSQL` };
+  }
+  if (!others.some(({ check, status }) => check === "services" && status === "ok")) return null;
+  const cure = "if the log is on JetStream behind a leaf node, give --js-domain";
+  return { check: "log", status: "skip", found: "the root's services answer, and keep no log on this server", cure };
 }
 
 async function probeCluster({ nats, timeoutMs }: Examination, addresses: readonly string[]): Promise<Finding> {

@@ -58,6 +58,14 @@ const SERVER_DOWN =
   "start the server that stores this stream, with its disk: no other server can take over a stream with one copy. A stream with more copies needs most of them, and some seconds to elect a leader";
 const NO_MAJORITY = "start the servers that are down: JetStream needs a majority, and some seconds to elect a leader";
 
+/** This holds only until another check shows that the root keeps its log elsewhere. */
+export const NO_JETSTREAM: Finding = {
+  check: "log",
+  status: "warn",
+  found: "the server has no JetStream",
+  cure: "start it with -js, unless the root uses PostgreSQL, Raft or no log; behind a leaf node, give --js-domain",
+};
+
 export class StreamChecks {
   readonly #connection: NatsConnection;
   readonly #names: Names;
@@ -166,8 +174,7 @@ export class StreamChecks {
       return { check: "log", status: "fail", found: `no server answers at ${this.#options.apiPrefix}`, cure };
     }
     if (isLocal && this.#connection.info?.jetstream !== true && !why.includes("stream not found")) {
-      const cure = "start it with -js, unless the root uses Raft or no log; behind a leaf node, give --js-domain";
-      return { check: "log", status: "warn", found: "the server has no JetStream", cure };
+      return NO_JETSTREAM;
     }
     const found = `${stream}: ${why}`;
     if (this.#connection.info?.cluster !== undefined && /timeout|unavailable|offline/.test(why)) {
