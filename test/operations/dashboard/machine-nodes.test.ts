@@ -1,6 +1,6 @@
 /** A tree of users' machines in a real browser: the order of a node's page, and long ids in the table. */
 import { expect, onTestFinished, test } from "vitest";
-import { createMachine } from "xstate";
+import { type AnyStateMachine, createMachine } from "xstate";
 import { dashboard } from "../../../src/dashboard.js";
 import { createNode, machineAt, memoryTransport, type Node } from "../../../src/index.js";
 import { PATIENCE_MS } from "../../support/patience.js";
@@ -12,8 +12,8 @@ const stage = new Stage();
 const match = createMachine({ initial: "waiting", states: { waiting: { on: { begin: "playing" } }, playing: {} } });
 
 /** Opens the dashboard of a root without a machine, whose children each run one. */
-async function showLobby(ids: readonly string[]): Promise<Node> {
-  const children = ids.map((id) => ({ id, machine: match }));
+async function showLobby(ids: readonly string[], machine: AnyStateMachine = match): Promise<Node> {
+  const children = ids.map((id) => ({ id, machine }));
   const root = createNode({ ...PATIENT, path: "lobby", transport: memoryTransport(), logger: "silent", children });
   onTestFinished(() => root.stop());
   await root.start();
@@ -38,6 +38,17 @@ test("a node's page shows the user's statechart first, and follows its state", a
 
   await stage.open("node/lobby");
   await expect.poll(charts).toEqual(["The active state is SYNCHRONIZED"]);
+});
+
+test.for([2, 12])("the tree's tooltip shows all %i regions of a parallel state", async (count) => {
+  const regions = Array.from({ length: count }, (_, index) => `conveyor${index}`);
+  const states = Object.fromEntries(regions.map((region) => [region, { initial: "running", states: { running: {} } }]));
+  await showLobby(["m1"], createMachine({ type: "parallel", states }));
+  await stage.open("tree");
+  await stage.page.getByRole("gridcell", { name: "conveyor0.running" }).hover();
+  const tooltip = (): Promise<string> =>
+    stage.page.evaluate(`[...document.querySelectorAll("[title]:hover")].at(-1)?.title`);
+  await expect.poll(async () => (await tooltip()).split(/,? /)).toEqual(regions.map((region) => `${region}.running`));
 });
 
 /** The characters of each name that are on the screen, and that neither a clipped box nor its ellipsis hides. */
