@@ -197,6 +197,7 @@ describe("xstate.route", () => {
     await expect(remote.request(SERVICE as never)).rejects.toMatchObject({ code: "ACTOR_INVALID_EVENT" });
     await remote.request(MENU);
     expect(await app.actors.of(kiosks).get("a")).toMatchObject({ value: "menu" });
+    // @ts-expect-error -- the event lacks its target
     expect(() => expose(kiosks, { allow: () => true, events: { "xstate.route": true } })).toThrow("values of `to`");
   });
 
