@@ -55,8 +55,6 @@ class Driver {
   #callback = newCallback();
   #counts = { listRuns: 0, listReads: 0, getterReads: 0 };
   #loggedDrops = 0;
-  /** Shared, because nodes with equal random numbers would have the same `boot`. */
-  readonly #random = seededRandom(1);
 
   constructor(history: History) {
     this.#history = history;
