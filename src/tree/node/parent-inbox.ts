@@ -55,6 +55,7 @@ export class ParentInbox implements UplinkPort {
   opened({ budgetMs, sameParent }: { readonly budgetMs: number; readonly sameParent: boolean }): void {
     const { core, coordinator, uplink, work } = this.#port;
     core.log.info({ event: "session.opened", path: core.path, epoch: formatEpoch(core.epoch) }, "session opened");
+    if (uplink !== null) this.#port.leaseChain.follow(uplink.parentBoot);
     core.commander = (uplink?.channel?.version ?? 0) < VERSION_WITH_ORIGINS ? null : core.parentPath;
     if (uplink?.isFollowed === true) this.#port.reporter.introduceRun();
     work.parentOpened({ sameParent });

@@ -54,7 +54,7 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
   known(
     "waits-for-parent",
     "a member that waits to hear from its parent keeps its direct calls",
-    edit("handlers/executor.ts", "call.isDirect === true && !this.#port.mayStart(nowMs)", "false"),
+    edit("handlers/executor.ts", "call.isDirect === true && !this.#port.mayStart(call, nowMs)", "false"),
     edit("handlers/handler-queue.ts", "this.#refuseDirect(this.#waiting.values());", ""),
   ),
   known(

@@ -35,7 +35,9 @@ export interface QueuedCall extends TimedCall {
 
 export interface HandlerQueuePort<Entry> {
   readonly core: NodeCore;
-  mayStart(nowMs: number): boolean;
+  mayStart(call: Call, nowMs: number): boolean;
+  /** Whether a call may start although an earlier one waits for an ancestor's lease. */
+  readonly allowsOvertaking: boolean;
   run(entry: Entry): void;
   /** Answers a waiting call, and deletes it from the queue. */
   finish(entry: Entry, outcome: Outcome): void;
@@ -174,7 +176,8 @@ export class HandlerQueue<Entry extends QueuedCall> {
   /** Call it after `add` for a new call, which may overtake the others, have filled the queue, or find a limit ended. */
   arrived(call: Call): void {
     const mayHaveSlot = this.#late !== null && this.freeSlots > 0;
-    if (this.#isFull || this.#needsNoLease(call) || mayHaveSlot || this.#isLimited) this.pump();
+    const mayOvertake = this.#needsNoLease(call) || this.#port.allowsOvertaking;
+    if (this.#isFull || mayOvertake || mayHaveSlot || this.#isLimited) this.pump();
   }
 
   delete(entry: Entry): void {
@@ -272,7 +275,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
       else if (this.#hasLease(call, nowMs)) {
         if (blocked === null || call.urgent) this.#start(entry, nowMs);
         else if (!this.#startAfter(blocked.takeBefore(entry), entry)) return true;
-      } else if (supervision.isOfReplica || autonomous) this.#refuseDirect([entry]);
+      } else if (supervision.isOfReplica || autonomous || this.#port.allowsOvertaking) this.#refuseDirect([entry]);
       else {
         this.#refuseDirect(this.#waiting.values());
         break;
@@ -335,7 +338,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
   }
 
   #hasLease(call: Call, nowMs: number): boolean {
-    return this.#port.mayStart(nowMs) || this.#needsNoLease(call);
+    return this.#port.mayStart(call, nowMs) || this.#needsNoLease(call);
   }
 
   /**

@@ -3,6 +3,7 @@
  *
  * A process that was stopped may have been replaced meanwhile. Before it starts anything, its parent must have
  * acknowledged a message that it sent after it woke; a parent that has replaced it answers that it is fenced.
+ * The node's descendants in this thread obey its lease too: see lease-chain.ts.
  */
 import { NEVER_MS } from "../../../base/time/clock.js";
 import type { NodeCore } from "../core/core.js";
@@ -14,8 +15,8 @@ export interface LeasePort {
   readonly core: NodeCore;
   readonly uplink: Uplink | null;
   readonly reporter: Reporter;
-  /** Handlers that were held may start again. */
-  readonly work: { resume(): void };
+  /** Handlers that were held may start again, here and below. */
+  readonly leaseChain: { resume(): void };
 }
 
 export class Lease {
@@ -29,6 +30,16 @@ export class Lease {
 
   constructor(port: LeasePort) {
     this.#port = port;
+  }
+
+  /** A root has no parent to ask. */
+  get isOfRoot(): boolean {
+    return this.#port.uplink === null;
+  }
+
+  /** The process has stalled, and the parent has not confirmed it since. */
+  get isUnconfirmed(): boolean {
+    return this.#confirmingSeq > 0;
   }
 
   /** Whether a handler may start now; if not, work is resumed once one may. `latenessMs` says how late our own beat is. */
@@ -55,7 +66,7 @@ export class Lease {
     const acknowledged = this.#port.uplink?.channel?.acknowledgedSeq ?? 0;
     if (acknowledged < this.#confirmingSeq) return;
     this.#await(0);
-    this.#port.work.resume();
+    this.#port.leaseChain.resume();
   }
 
   /** The parent must acknowledge the message with this number first; 0 for none. */
@@ -67,7 +78,7 @@ export class Lease {
 
   /** Something changed that `isValid` asks about. A session that ended does not answer whether we were replaced before. */
   reconsider(): void {
-    this.#port.work.resume();
+    this.#port.leaseChain.resume();
   }
 
   /** A session was opened. If we stood still, its offer may be older than that: the parent is asked within it. */
@@ -77,7 +88,8 @@ export class Lease {
     this.#hasStoodStill = false;
     this.#await(0);
     if (isDoubtful) this.#ask();
-    else this.#port.work.resume();
+    // Also in doubt: descendants may have waited for the head of another chain.
+    this.#port.leaseChain.resume();
   }
 
   #doubt(uplink: Uplink): void {

@@ -1,24 +1,34 @@
-/** Commands that wait for a version of the parent's document: bounded in number, and answered shortly before their deadline. */
+/**
+ * Commands that wait for a version of the parent's document, or for a lease before they are relayed. They are bounded in
+ * number, and answered shortly before their deadline.
+ */
 import { type CallSink, type Outcome, refused } from "../../calls/call.js";
 import type { CommandRun } from "../../protocol/messages.js";
 import { reserveMs } from "../../../base/time/reserve.js";
 import type { NodeCore } from "../core/core.js";
-import type { Synchronizer } from "./synchronizer.js";
+
+/** What a command waits for. */
+export interface Condition {
+  /** Calls back once, when the wait is over. Returns the function that cancels it. */
+  when(callback: () => void): () => void;
+  /** The message of the rejection when too many commands wait. */
+  readonly whyOverloaded: string;
+  /** The message of the rejection at the deadline. */
+  readonly whyLate: string;
+}
 
 interface Parked {
   readonly sink: CallSink;
-  /** Stops waiting for the version and for the deadline. */
+  /** Stops waiting for the condition and for the deadline. */
   readonly forget: () => void;
 }
 
 export class Parking {
   readonly #core: NodeCore;
-  readonly #synchronizer: Synchronizer;
   readonly #parked = new Map<string, Parked>();
 
-  constructor(core: NodeCore, synchronizer: Synchronizer) {
+  constructor(core: NodeCore) {
     this.#core = core;
-    this.#synchronizer = synchronizer;
   }
 
   has(commandId: string): boolean {
@@ -29,24 +39,24 @@ export class Parking {
     return this.#parked.keys();
   }
 
-  /** Calls `start` with the time left, milliseconds, once the version is there. */
-  park(message: CommandRun, sink: CallSink, start: (deadlineMs: number) => void): void {
-    const { commandId, minSyncVersion, deadlineMs } = message;
+  /** Calls `start` with the time left, milliseconds, once the wait is over. */
+  park(message: CommandRun, sink: CallSink, condition: Condition, start: (deadlineMs: number) => void): void {
+    const { commandId, deadlineMs } = message;
     if (this.#parked.has(commandId)) return;
     if (this.#parked.size >= this.#core.options.queueMax) {
-      return sink.settle(refused("OVERLOADED", "too many wait for a sync"), commandId);
+      return sink.settle(refused("OVERLOADED", condition.whyOverloaded), commandId);
     }
     const deadlineAtMs = this.#core.now() + deadlineMs;
     const waitMs = Math.max(0, deadlineMs - reserveMs(deadlineMs));
-    const forgetDeadline = this.#core.wait(() => this.answer(commandId, this.#unstarted()), waitMs);
-    const forgetVersion = this.#synchronizer.whenReceived(minSyncVersion, () => {
+    const forgetDeadline = this.#core.wait(() => this.answer(commandId, this.#unstarted(condition)), waitMs);
+    const forgetCondition = condition.when(() => {
       this.#parked.delete(commandId);
       forgetDeadline();
       start(deadlineAtMs - this.#core.now());
     });
     const forget = (): void => {
       forgetDeadline();
-      forgetVersion();
+      forgetCondition();
     };
     this.#parked.set(commandId, { sink, forget });
   }
@@ -66,8 +76,8 @@ export class Parking {
     for (const commandId of this.#parked.keys()) this.answer(commandId, refused("UNAVAILABLE", why));
   }
 
-  #unstarted(): Outcome {
+  #unstarted({ whyLate }: Condition): Outcome {
     if (this.#core.isOver) return refused("UNAVAILABLE", "the node has ended");
-    return refused("DEADLINE_EXCEEDED", "the parent's document did not arrive in time");
+    return refused("DEADLINE_EXCEEDED", whyLate);
   }
 }

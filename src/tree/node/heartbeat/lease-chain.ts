@@ -1,0 +1,149 @@
+/**
+ * Makes a node obey the self-lease of its ancestor. A parent in the same thread stalls together with its child, and
+ * confirms that child at once, although both may have been replaced.
+ *
+ * A node's _chain_ is the node and its ancestors in this thread. The _head_ is the highest of them.
+ *
+ * LC1. A node starts a handler only while its head's lease is valid, and none once the head was fenced.
+ * LC2. A root or an autonomous node is always a head, and holds up no descendant.
+ * LC3. No other process takes a replica's path, so calls between the nodes of its subtree need no lease of the replica.
+ * LC4. A node stays in its chain when its session ends, because it may still have old calls.
+ * LC5. A supervised child in another thread or process cannot ask the head, so its supervisor holds back the commands
+ *      that it relays to that child.
+ */
+import type { Clock } from "../../../base/time/clock.js";
+import type { Call } from "../../calls/call.js";
+import type { NodeCore } from "../core/core.js";
+import type { Lease } from "./lease.js";
+
+export interface LeaseChainPort {
+  readonly core: NodeCore;
+  readonly lease: Lease;
+  readonly owned: { has(id: string): boolean };
+  readonly pulse: { latenessMs(nowMs: number): number };
+  readonly work: { resume(): void };
+}
+
+/** The running nodes of this thread, by boot id. Simulated processes share a thread, but each has its own clock. */
+const runningByClock = new WeakMap<Clock, Map<string, LeaseChain>>();
+
+export class LeaseChain {
+  readonly #port: LeaseChainPort;
+  /** Null for a head. */
+  #parent: LeaseChain | null = null;
+  /** The children that hold handlers back, or whose descendants do. */
+  #waiting: Set<LeaseChain> | null = null;
+  /** The commands that wait to be relayed, in their order (LC5). */
+  #relays: Set<() => void> | null = null;
+  /** The node has ended, and another process has or may have its path. */
+  #isRevoked = false;
+
+  constructor(port: LeaseChainPort) {
+    this.#port = port;
+  }
+
+  /** Whether some calls may start while earlier ones wait for the head's lease (LC3). */
+  get allowsOvertaking(): boolean {
+    if (this.#parent === null || this.#parent.#waiting === null) return false;
+    return this.#head().#port.core.options.supervision.isOfReplica;
+  }
+
+  /** Lets the node's children in this thread find it. */
+  open(): void {
+    const { boot, options } = this.#port.core;
+    const running = runningByClock.get(options.clock) ?? new Map<string, LeaseChain>();
+    runningByClock.set(options.clock, running);
+    running.set(boot, this);
+  }
+
+  /** Call it when the parent with this boot id has opened a session (LC4). */
+  follow(parentBoot: string): void {
+    const { core } = this.#port;
+    const parent = core.isAutonomous ? undefined : runningByClock.get(core.options.clock)?.get(parentBoot); // LC2
+    this.#stopWaiting();
+    this.#parent = parent !== undefined && parent.#port.core.path === core.parentPath ? parent : null;
+  }
+
+  /** Whether the head lets this call start now. If not, work is resumed once that may have changed. */
+  permits(call: Call, nowMs: number): boolean {
+    if (this.#parent === null || this.#headPermits(call, nowMs)) return true;
+    this.#wait();
+    return false;
+  }
+
+  /** Whether a command of the parent may be relayed to this child now (LC5). */
+  permitsRelay(call: Call, child: { readonly id: string; readonly boot: string }): boolean {
+    const { core, owned } = this.#port;
+    if (!owned.has(child.id) || this.#headPermits(call, core.now())) return true;
+    return runningByClock.get(core.options.clock)?.has(child.boot) === true;
+  }
+
+  /** Calls back once, when `permitsRelay` may have changed. Returns the function that cancels it. */
+  whenResumed(relay: () => void): () => void {
+    const relays = (this.#relays ??= new Set());
+    relays.add(relay);
+    this.#wait();
+    return () => void relays.delete(relay);
+  }
+
+  /** Asks again whether the handlers of this node, and those that wait below it, may start. */
+  resume(): void {
+    const waiting = this.#waiting;
+    const relays = this.#relays;
+    this.#waiting = null;
+    this.#relays = null;
+    if (relays !== null) for (const relay of relays) relay();
+    this.#port.work.resume();
+    if (waiting !== null) for (const child of waiting) child.resume();
+  }
+
+  /** Call it before a fenced node ends its calls: its descendants start nothing from now on (LC1). */
+  revoke(): void {
+    this.#isRevoked = true;
+  }
+
+  /** The node has ended. If it was still waiting for its parent's confirmation, that never comes. */
+  close(): void {
+    const { core, lease } = this.#port;
+    runningByClock.get(core.options.clock)?.delete(core.boot);
+    if (lease.isUnconfirmed) this.revoke();
+    if (this.#waiting === null) this.#stopWaiting();
+    else this.resume();
+  }
+
+  #head(): LeaseChain {
+    return this.#parent === null ? this : this.#parent.#head();
+  }
+
+  #headPermits({ origin }: Call, nowMs: number): boolean {
+    const head = this.#head();
+    if (head.#isValidForDescendants(nowMs)) return true;
+    return head.#exempts(origin === null ? this.#port.core.commander : origin.caller);
+  }
+
+  #isValidForDescendants(nowMs: number): boolean {
+    const { core, lease, pulse } = this.#port;
+    if (core.options.autonomous || lease.isOfRoot) return true; // LC2
+    if (this.#isRevoked) return false; // LC1
+    return core.isOver || lease.isValid(pulse.latenessMs(nowMs));
+  }
+
+  #exempts(caller: string | null): boolean {
+    const { options, path } = this.#port.core;
+    if (this.#isRevoked || !options.supervision.isOfReplica || caller === null) return false;
+    return caller === path || caller.startsWith(`${path}.`); // LC3
+  }
+
+  /** Each ancestor passes the news on, because any of them may become the head. */
+  #wait(): void {
+    const parent = this.#parent;
+    if (parent === null) return;
+    parent.#waiting ??= new Set();
+    parent.#waiting.add(this);
+    parent.#wait();
+  }
+
+  #stopWaiting(): void {
+    if (this.#parent !== null) this.#parent.#waiting?.delete(this);
+  }
+}
