@@ -93,12 +93,18 @@ async function shopWith(layout: Layout, shopOptions: Options = {}) {
     void caller.call(path, "set", value, { timeoutMs: 60_000 }).catch(() => {});
   /** Freezes the gateway, sends it something, and wakes it when it has or has not been replaced. */
   const freeze = async (send: () => void, { isReplaced }: { readonly isReplaced: boolean }): Promise<void> => {
+    const hosts = (layout === forked ? ["old", WRITER] : ["old"]).map((name) => world.host(name).name);
     world.host("old").pause();
     send();
     await world.run(1_000);
+    // It reads the parent's answer only after it has had time to pass on what was sent.
     if (isReplaced) startGateway("new");
+    const others = (isReplaced ? ["shop", "new"] : ["shop"]).map((name) => world.host(name).name);
+    world.network.partition(hosts, others);
     await world.run(5_000);
     world.host("old").resume();
+    await world.run(500);
+    world.network.heal();
     await world.run(10_000);
   };
   return { world, shop, old, writes, set, freeze };
