@@ -20,7 +20,7 @@ export type Invariant =
   | "one-live-epoch"
   /**
    * A call is never completed by an epoch older than the one its caller knew. A process that was replaced while frozen
-   * starts no handler. Shared documents never go back to an older version.
+   * starts no handler, in any of its nodes. Shared documents never go back to an older version.
    */
   | "no-stale-effect"
   /**

@@ -31,6 +31,8 @@ export interface TreePlan {
   readonly byPath: ReadonlyMap<string, PlannedNode>;
   /** Ids of each node's children. */
   readonly children: ReadonlyMap<string, readonly string[]>;
+  /** A process with two levels of supervised children in it, which is replaced once the tree has healed; null for none. */
+  readonly gateway: string | null;
   /** How far wall clocks are apart, milliseconds, at most. */
   readonly wallSkewMs: number;
   /** Roots get their epochs from a store, not from their clocks. */
@@ -65,10 +67,13 @@ export function planTree(seed: number, nodesMax: number): TreePlan {
       nodes.push(planNode(parent.path, `n${nodes.length}`, { random, ownedShare }));
     }
   }
+  const gateway = size + GATEWAY_NODES <= nodesMax ? planGateway(seed) : [];
+  nodes.push(...gateway);
   const isSkewed = random() < 0.25;
   return {
     seed,
     ...index(withTimeForChildren(nodes)),
+    gateway: gateway[0]?.path ?? null,
     wallSkewMs: isSkewed ? 20_000 : 0,
     // A root raises its epoch above those of its children, but it does not meet their children.
     hasEpochStore: isSkewed && nodes.some(({ path }) => path.split(".").length > 2),
@@ -77,6 +82,21 @@ export function planTree(seed: number, nodesMax: number): TreePlan {
     options: planOptions(random, startMs(nodes, nodes[0] as PlannedNode)),
     unackedMax: random() < 0.15 ? 2 : UNACKED_MAX,
   };
+}
+
+const GATEWAY_NODES = 3;
+const GATEWAY_SHARE = 0.25;
+
+/** Random trees seldom nest children in one process. It has its own random numbers, so other seeds keep their trees. */
+function planGateway(seed: number): readonly PlannedNode[] {
+  const random = seededRandom(seed * 3 + 10);
+  if (random() >= GATEWAY_SHARE) return [];
+  const owned = { random, ownedShare: 1 };
+  return [
+    planNode("t", "g", { random, ownedShare: 0 }),
+    { ...planNode("t.g", "inner", owned), ownership: "inProcess" },
+    { ...planNode("t.g.inner", "deep", owned), ownership: "inProcess" },
+  ];
 }
 
 interface Draw {

@@ -23,6 +23,8 @@ export interface SimulatedProcess {
   isDismissed: boolean;
   /** Its node was FAILED at some time. */
   hasFailed: boolean;
+  /** Its node has learned that it was replaced. It ends only after its children. */
+  isFenced: boolean;
   /** When it was killed; Infinity while it was not. */
   killedAtMs: number;
   /** When the link to a child first changed; Infinity while none has. */

@@ -4,6 +4,7 @@ import { watchChains } from "./chains.js";
 import { watchBudgets } from "./budget-watch.js";
 import { FalseDeathWatch } from "./false-death-watch.js";
 import { Faults } from "./faults.js";
+import { replaceGateway } from "./gateway-replacement.js";
 import { checkDocuments, checkRest, checkRivals, checkRuns, Watch } from "./invariants.js";
 import type { Violation } from "./journal.js";
 import { watchLateVerdicts } from "./late-verdict-watch.js";
@@ -163,6 +164,7 @@ async function rest(tree: SimulatedTree, workload: Workload): Promise<void> {
   if (tree.superseded > superseded) await comeBack(tree);
   if (!tree.isWhole()) tree.journal.violated("heals", `not whole any more:\n${tree.describe()}`);
   else checkDocuments(tree, workload.documents);
+  await replaceGateway(tree, workload);
   await rollOut(tree, workload);
   await workload.probe();
   await checkRest(tree, workload.documents);

@@ -137,6 +137,7 @@ export class SimulatedTree implements Forks {
       endReason: null,
       isDismissed: false,
       hasFailed: false,
+      isFenced: false,
       killedAtMs: Infinity,
       firstChildAtMs: Infinity,
       pauses: [],
@@ -317,6 +318,7 @@ export class SimulatedTree implements Forks {
     });
     node.on("node.fenced", ({ error }) => {
       this.superseded++;
+      process.isFenced = true;
       journal.note(`${name} ${error.message}`);
     });
     node.on("supervision.decided", ({ id, decision, generation, reason, delayMs }) =>
@@ -369,6 +371,7 @@ export class SimulatedTree implements Forks {
     const run = { id: commandId, value: input.value, path, process: process.number, epoch, hasEnded: false };
     this.journal.ran(run);
     checkPlace(this, process, run);
+    checkHead(this, process, run);
     for (const watch of this.handled) watch("begins", input, context);
     const { count = 0 } = (node.synced?.document ?? {}) as Partial<Document>;
     if (count < input.minCount) {
@@ -402,7 +405,7 @@ const ORPHAN_LIMIT_MS = 2_000;
  * that it holds its path, or that it may finish what it accepted, as long as it is not taken for lost. A process that lost its
  * parent goes on as an orphan.
  */
-function checkPlace(tree: SimulatedTree, process: SimulatedProcess, { epoch, value }: HandlerRun): void {
+function checkPlace(tree: SimulatedTree, process: SimulatedProcess, { path, epoch, value }: HandlerRun): void {
   const holders = tree.accepted.get(process.path) ?? [];
   const holder = holders.at(-1);
   if (holder === undefined || holder.epoch === epoch || !isLiving(holder.parent)) return;
@@ -421,8 +424,27 @@ function checkPlace(tree: SimulatedTree, process: SimulatedProcess, { epoch, val
   if (mayFinish && silentMs <= certainMs + (failureDetector?.pauseMs ?? 0)) return;
   tree.journal.violated(
     "no-stale-effect",
-    `${process.name} woke and ran ${value}, although ${holder.epoch} holds its path`,
+    `${process.name} woke and ran ${value} at ${path}, although ${holder.epoch} holds its path`,
   );
+}
+
+/** A parent in the same process never sees its child replaced. So the child is judged by the highest node there. */
+function checkHead(tree: SimulatedTree, process: SimulatedProcess, run: HandlerRun): void {
+  const head = headOf(tree, process);
+  if (head === process || head.path === "t") return;
+  const what = `${process.name} ran ${run.value}, although ${head.name}`;
+  if (head.isFenced) return tree.journal.violated("no-stale-effect", `${what} was fenced`);
+  const { state, reasons } = head.node.status;
+  const isOrphaned = state === "DEGRADED" && reasons.includes("uplink");
+  if (isOrphaned && tree.plan.byPath.get(head.path)?.onOrphaned === "pause")
+    return tree.journal.violated("no-stale-effect", `${what} pauses without its parent`);
+  checkPlace(tree, head, { ...run, epoch: head.node.epoch });
+}
+
+/** Follows the parents that have last accepted each node, for as long as they run in its process. */
+function headOf(tree: SimulatedTree, process: SimulatedProcess): SimulatedProcess {
+  const parent = tree.accepted.get(process.path)?.findLast(({ epoch }) => epoch === process.node.epoch)?.parent;
+  return parent?.host === process.host ? headOf(tree, parent) : process;
 }
 
 /** The parent counts silence from the end of its own stalls and outages on; during one that is under way it counts none. */

@@ -53,6 +53,15 @@ export class Workload {
     return caller === undefined ? null : this.#issueCommand(caller, path.slice(at + 1), options, input);
   }
 
+  /** A process sends a command to each of its descendants that is below `path`. */
+  commandBelow(caller: SimulatedProcess, path: string, random: Random): void {
+    for (const below of this.#descendants(path)) {
+      const target = `${path}.${below}`.slice(caller.path.length + 1);
+      const options = { timeoutMs: 10_000, idempotent: random() < 0.5 };
+      void this.#issueCommand(caller, target, options, this.#input(100, random));
+    }
+  }
+
   /** As `employ`, while its process is replaced and all else is well. */
   expectDone(path: string, random: Random): void {
     const call = this.employ(path, random);

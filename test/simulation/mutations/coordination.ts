@@ -1,4 +1,5 @@
 /** Known bugs of calls, sessions, epochs, heartbeats and documents. */
+import { ASKS_ONLY_PARENT, IGNORES_ANCESTORS_LEASE } from "./lease-edits.js";
 import type { Mutation } from "./mutation.js";
 
 export const COORDINATION_MUTATIONS: readonly Mutation[] = [
@@ -173,6 +174,20 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
         replace: "return !this.#isPaused();",
       },
     ],
+  },
+  {
+    name: "child-ignores-ancestors-lease",
+    bug: "the children in a replaced process start handlers, because they ask only their parent in that process",
+    withinSeeds: 40,
+    nodes: 12,
+    edits: [IGNORES_ANCESTORS_LEASE],
+  },
+  {
+    name: "grandchild-ignores-ancestors-lease",
+    bug: "a node obeys the lease of its parent in the same process, but not that of a higher ancestor",
+    withinSeeds: 40,
+    nodes: 12,
+    edits: [ASKS_ONLY_PARENT],
   },
   {
     name: "verdict-on-late-tick",
