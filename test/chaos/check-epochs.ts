@@ -21,6 +21,7 @@ export function checkEpochs(history: History): readonly Violation[] {
       outcomes.flatMap((outcome) => checkResult(history, outcome)),
     ),
     ...[...history.runs.values()].flat().flatMap((run) => checkStart(history, run)),
+    ...incarnations.flatMap((each) => checkInnerStarts(history, each)),
     ...incarnations.flatMap((each) => checkFenced(each, incarnations)),
     ...incarnations.flatMap(checkDocuments),
   ];
@@ -121,8 +122,26 @@ function wasOrphaned({ records }: Incarnation, atMs: number): boolean {
   );
 }
 
+/** The start of a handler in a process, and the epoch with which that process held its path then. */
+interface Start {
+  readonly by: Incarnation;
+  readonly began: JournalRecord & { readonly value: string; readonly epoch: string };
+}
+
+/** A child within a process is never replaced by its own parent, so it is judged by the path of that process. */
+function checkInnerStarts(history: History, by: Incarnation): readonly Violation[] {
+  const fenced = by.records.find(({ type }) => type === "fenced");
+  return by.records.flatMap((record) => {
+    if (record.type !== "innerBegan") return [];
+    const began = { ...record, value: `a call of ${record.path}`, epoch: epochAt(by, record.atMs) };
+    if (fenced === undefined || fenced.atMs > record.atMs) return checkStart(history, { by, began });
+    const rule = "the children of a fenced process start nothing";
+    return [{ rule, what: `${by.name} ran ${began.value}`, lines: [fenced, record] }];
+  });
+}
+
 /** Whoever stood still for longer than silence is explained starts nothing before its parent confirmed its place. */
-function checkStart(history: History, run: HandlerRun): readonly Violation[] {
+function checkStart(history: History, run: Start): readonly Violation[] {
   const { by, began } = run;
   const { suspicionMs } = history.plan.times;
   const slept = by.stops.findLast(([from, until]) => until - from > suspicionMs && until <= began.atMs);
@@ -135,12 +154,12 @@ function checkStart(history: History, run: HandlerRun): readonly Violation[] {
   return [{ rule, what: `${by.name} ran ${began.value}`, lines: [...replaced, began] }];
 }
 
-function acceptancesOf({ acceptances }: History, { by, began }: HandlerRun): readonly Acceptance[] {
+function acceptancesOf({ acceptances }: History, { by, began }: Start): readonly Acceptance[] {
   return acceptances.filter(({ path, epoch }) => path === by.path && epoch === began.epoch);
 }
 
 /** Where newer epochs of the executor's path were accepted. */
-function superseders({ acceptances }: History, { by, began }: HandlerRun): readonly JournalRecord[] {
+function superseders({ acceptances }: History, { by, began }: Start): readonly JournalRecord[] {
   const newer = acceptances.filter(({ path, epoch }) => path === by.path && isNewer(epoch, began.epoch));
   return newer.map(({ link }) => link);
 }

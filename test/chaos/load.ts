@@ -1,6 +1,6 @@
 /** One node's share of the load: calls down and up, fan-outs and documents at random, all of them in the journal. */
 import { CommandError, type CommandOptions, type CommandOutcome, type Node, type Random } from "fractal-tree";
-import { type ChaosPlan, childrenOf, descendantsOf, ROOT } from "./plan.js";
+import { type ChaosPlan, childrenOf, descendantsOf, INNER_PATHS, ROOT } from "./plan.js";
 import type { Issued, JournalWriter, Outcome, WorkDone } from "./records.js";
 
 export interface LoadOptions {
@@ -65,6 +65,7 @@ export class Load {
 
   #step(): void {
     const random = this.#random;
+    if (this.#node.path === ROOT) this.#callInner();
     const isLeaf = this.#below.length === 0;
     const choice = random();
     const options: CommandOptions = { timeoutMs: this.#timeoutMs(), idempotent: random() < 0.5 };
@@ -72,6 +73,12 @@ export class Load {
     else if (choice < 0.15) this.#fanOut(random() < 0.5 ? "*" : this.#some(this.#below), options);
     else if (choice < 0.2) this.#publish();
     else this.#command(this.#one(this.#below), { ...options, ...(random() < 0.05 && { signal: this.#abortSoon() }) });
+  }
+
+  /** Only the start of its handler is judged, so any outcome will do. */
+  #callInner(): void {
+    const options = { timeoutMs: this.#plan.times.callMs };
+    this.#node.call(this.#one(INNER_PATHS), "note", null, options).catch(() => {});
   }
 
   /** Often short, sometimes long enough to outlast any fault. */

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   type ChildSpec,
   childProcess,
+  createNode,
   type HandlerContext,
   type Node,
   type NodeOptions,
@@ -11,7 +12,7 @@ import {
 } from "fractal-tree";
 import { noteDispatches } from "./dispatches.js";
 import { Load } from "./load.js";
-import { childrenOf, nodeOptions, type PlannedNode, ROOT } from "./plan.js";
+import { childrenOf, GATEWAY, INNER_PATHS, nodeOptions, type PlannedNode, ROOT } from "./plan.js";
 import { JournalWriter, type Phase, type SharedDocument, type Work, type WorkDone } from "./records.js";
 import type { ChaosSettings } from "./settings.js";
 import { isDefaultLogLine } from "../../src/base/logging/process-warnings.js";
@@ -20,6 +21,11 @@ const PHASE_MS = 100;
 const REST_MS = 500;
 /** Told apart from what a crash of Node.js itself gives. */
 const EXIT_UNCAUGHT = 70;
+
+const INNER_HANDLER_MS = 25;
+const INNER_BACKLOG = 4;
+/** The gateway's children never doubt their own place, so only its lease holds their backlog after a stall. */
+const INNER_OPTIONS = { concurrency: 1, failureDetector: { pauseMs: 60_000, deadMs: 600_000 } };
 
 class HandlerError extends Error {
   readonly code = "BROKEN_TOOL";
@@ -73,7 +79,7 @@ export class Member {
       transport,
       onOrphaned: own?.onOrphaned ?? "continue",
       supervision: { ...common.supervision, strategy: own?.strategy ?? "one_for_one" },
-      children: children.map((child) => this.#childSpec(child)),
+      children: path === GATEWAY ? this.#innerSpecs(INNER_PATHS) : children.map((child) => this.#childSpec(child)),
       commands: { work },
       requests: { ...(path === ROOT ? { far: work } : {}), ...(children.length > 0 ? { near: work } : {}) },
     };
@@ -104,6 +110,19 @@ export class Member {
     const outlivesParent = startedBy === "parent, for good";
     const start = childProcess(this.#settings.program, { outlivesParent, stdio: "ignore" });
     return { id, start, critical: isCritical, shutdown: this.#settings.plan.times.shutdownMs / 2 };
+  }
+
+  /** Declares the first of these paths as a child in this process, and each further one below the one before. */
+  #innerSpecs([path, ...below]: readonly string[]): readonly ChildSpec[] {
+    if (path === undefined) return [];
+    const note = (): Promise<void> => {
+      this.#journal.write({ type: "innerBegan", path });
+      return sleep(INNER_HANDLER_MS);
+    };
+    const own = { path, commands: { note }, children: this.#innerSpecs(below) };
+    const options = { ...nodeOptions(this.#settings.plan), ...INNER_OPTIONS, ...own };
+    const id = path.slice(path.lastIndexOf(".") + 1);
+    return [{ id, start: ({ transport }) => withBacklog(createNode({ ...options, transport })) }];
   }
 
   async #work({ value, forMs, throws }: Work, { commandId, epoch, path }: HandlerContext): Promise<WorkDone> {
@@ -174,6 +193,20 @@ export class Member {
     const pending = node.children().reduce((total, child) => total + child.pending, 0);
     this.#journal.write({ type: "rest", running, queued, pending, open });
   }
+}
+
+/** Keeps calls waiting at a node. Calls that are still on their way could lose the race against the fence. */
+function withBacklog(node: Node): Node {
+  const over = new AbortController();
+  void node.ended.then(() => over.abort());
+  const keepCalling = async (): Promise<void> => {
+    while (!over.signal.aborted) {
+      await sleep(INNER_HANDLER_MS, undefined, { ref: false });
+      await node.call(node.path, "note", null, { timeoutMs: 60_000 }).catch(() => {});
+    }
+  };
+  for (let i = 0; i < INNER_BACKLOG; i++) void keepCalling();
+  return node;
 }
 
 /** Ends this process if that one is gone: a run that was aborted leaves nothing behind. */

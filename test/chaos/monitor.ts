@@ -46,7 +46,7 @@ export class Monitor {
   isWhole(): boolean {
     return this.#plan.nodes.every(({ path }) => {
       const [holder, ...rivals] = this.#operator.claimants(path);
-      return holder !== undefined && rivals.length === 0 && this.#isSynchronized(holder);
+      return holder !== undefined && rivals.length === 0 && this.isSynchronized(holder);
     });
   }
 
@@ -56,7 +56,7 @@ export class Monitor {
   }
 
   get synchronized(): number {
-    return this.#operator.living().filter((each) => this.#isSynchronized(each)).length;
+    return this.#operator.living().filter((each) => this.isSynchronized(each)).length;
   }
 
   /** Who is not as it should be. */
@@ -64,7 +64,7 @@ export class Monitor {
     const odd = this.#plan.nodes.flatMap(({ path }) => {
       const claimants = this.#operator.claimants(path);
       if (claimants.length === 0) return [`${path} is vacant`];
-      const isOdd = claimants.length > 1 || !claimants.every((each) => this.#isSynchronized(each));
+      const isOdd = claimants.length > 1 || !claimants.every((each) => this.isSynchronized(each));
       return isOdd ? claimants.map((each) => `${each.name} is ${this.#states.get(each.name) ?? "DISCONNECTED"}`) : [];
     });
     return odd.join(", ");
@@ -74,7 +74,7 @@ export class Monitor {
     this.#open.set(process, (this.#open.get(process) ?? 0) + change);
   }
 
-  #isSynchronized({ name, isStopped }: KnownProcess): boolean {
+  isSynchronized({ name, isStopped }: KnownProcess): boolean {
     return !isStopped && this.#states.get(name) === "SYNCHRONIZED";
   }
 }

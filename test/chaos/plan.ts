@@ -60,6 +60,10 @@ export interface ChaosTimes {
 
 export const ROOT = "c";
 
+/** The process that supervises two levels of children within itself. They have no journals, and are not in the plan. */
+export const GATEWAY = `${ROOT}.g`;
+export const INNER_PATHS = [`${GATEWAY}.inner`, `${GATEWAY}.inner.deep`] as const;
+
 /** What `runChild` gives a process whose parent's process is gone: three seconds to end in order, and one to end at all. */
 const ORPHAN_MS = 4_000;
 
@@ -90,7 +94,7 @@ const TIMES: Readonly<Record<Pace, ChaosTimes>> = {
   },
 };
 
-/** Three levels: a root, nodes below it, and as many leaves below each of these. */
+/** Three levels: a root, nodes below it, and as many leaves below each of these. The gateway is below the root too. */
 export function planChaos(options: {
   readonly seed: number;
   readonly pace: Pace;
@@ -106,6 +110,7 @@ export function planChaos(options: {
     nodes.push(planNode(ROOT, path, random));
     for (let leaf = 0; leaf < leaves; leaf++) nodes.push(planNode(path, `${path}.l${leaf}`, random));
   }
+  nodes.push({ ...root, path: GATEWAY, parent: ROOT });
   return { seed, pace, nodes, times: TIMES[pace] };
 }
 

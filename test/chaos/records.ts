@@ -98,6 +98,8 @@ export type Event =
   /** A parent hands commands to the child at this path, or to all of them (`path.*`); told again when they are sent again. */
   | { readonly type: "given"; readonly target: string; readonly commandIds: readonly string[] }
   /** The caller waits for nothing more of this call. */
+  /** A handler began at a child within the gateway's process. */
+  | { readonly type: "innerBegan"; readonly path: string }
   | { readonly type: "settled"; readonly value: string }
   /** A call was refused because the node has ended. */
   | { readonly type: "refused"; readonly value: string; readonly code: string }

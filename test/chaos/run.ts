@@ -13,7 +13,7 @@ import { Faults } from "./faults.js";
 import { type History, toHistory, type Violation } from "./history.js";
 import { Monitor } from "./monitor.js";
 import { Operator } from "./operator.js";
-import { type Pace, planChaos } from "./plan.js";
+import { GATEWAY, type Pace, planChaos } from "./plan.js";
 import { DRIVER, JournalWriter, type Phase, readJournals, sharedNowMs } from "./records.js";
 import type { ChaosSettings } from "./settings.js";
 
@@ -102,6 +102,7 @@ class Run {
     await this.#enter("load");
     operator.revive("the beginning");
     await this.#untilWhole("at the beginning", PATIENCE_MS);
+    await this.#replaceFrozenGateway();
     await this.#harm();
     const tookMs = await this.#untilWhole("after the faults", recoveryMs);
     await this.#enter("quiet");
@@ -114,6 +115,22 @@ class Run {
     await this.#untilSettled(PROBE_MS);
     await this.#shutdown();
     return tookMs;
+  }
+
+  /** Random faults seldom do this in a short run. The gateway wakes with the calls that it got before it was replaced. */
+  async #replaceFrozenGateway(): Promise<void> {
+    const { operator, monitor, journal, settings } = this.#parts;
+    const [sleeper] = operator.claimants(GATEWAY);
+    if (sleeper === undefined) return;
+    const { suspicionMs } = settings.plan.times;
+    journal.write({ type: "fault", what: "process stopped and replaced", target: sleeper.name, forMs: suspicionMs });
+    operator.stop(sleeper);
+    const successor = operator.spawn(GATEWAY, `${sleeper.name} stood still`);
+    await this.#wait(suspicionMs);
+    const untilMs = sharedNowMs() + PATIENCE_MS;
+    while (!monitor.isSynchronized(successor) && sharedNowMs() < untilMs) await this.#wait(POLL_MS);
+    operator.continue(sleeper);
+    await this.#untilWhole("after the gateway's replacement", PATIENCE_MS);
   }
 
   async #harm(): Promise<void> {

@@ -9,6 +9,7 @@ import { MACHINE_MUTATIONS } from "./machines/mutations.js";
 import { applyEdit } from "./mutations/mutation.js";
 import { MUTATIONS } from "./mutations/run-mutations.js";
 import { APP_MUTATIONS } from "../chaos/app/mutations.js";
+import { TREE_MUTATIONS } from "../chaos/mutations.js";
 import { AGREEMENT_MUTATIONS } from "../coordination/simulation/mutations/run-mutation.js";
 import { PEAK_MUTATIONS } from "./peaks/mutations.js";
 import { RELEASE_MUTATIONS } from "./releases/mutations.js";
@@ -24,6 +25,7 @@ const ALL = [
   ...RELEASE_MUTATIONS,
   ...AGREEMENT_MUTATIONS,
   ...APP_MUTATIONS,
+  ...TREE_MUTATIONS,
 ];
 
 it("mutations have names of their own and say what is wrong", () => {

@@ -114,7 +114,7 @@ function becomeDue(board, task) {
 ];
 
 /** Compiles the run's programs against a copy of the package that has the bug. */
-export async function programsWith({ edits }: AppMutation): Promise<Programs> {
+export async function programsWith({ edits }: Pick<Mutation, "edits">): Promise<Programs> {
   const cache = join(PACKAGE, ".vitest-cache");
   await mkdir(cache, { recursive: true });
   const folder = await mkdtemp(join(cache, "mutant-"));
