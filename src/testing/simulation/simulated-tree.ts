@@ -436,7 +436,7 @@ function checkHead(tree: SimulatedTree, process: SimulatedProcess, run: HandlerR
   if (head.isFenced) return tree.journal.violated("no-stale-effect", `${what} was fenced`);
   const { state, reasons } = head.node.status;
   const isOrphaned = state === "DEGRADED" && reasons.includes("uplink");
-  if (isOrphaned && tree.plan.byPath.get(head.path)?.onOrphaned === "pause")
+  if (isOrphaned && [head, process].every(({ path }) => tree.plan.byPath.get(path)?.onOrphaned === "pause"))
     return tree.journal.violated("no-stale-effect", `${what} pauses without its parent`);
   checkPlace(tree, head, { ...run, epoch: head.node.epoch });
 }

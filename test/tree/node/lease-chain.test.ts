@@ -148,16 +148,33 @@ describe.each([
   });
 });
 
-test('a child waits while its process has no parent under onOrphaned: "pause"', async () => {
-  const { world, old, writes, set } = await shopWith(withWriter({ onOrphaned: "pause" }));
+test.each([
+  ["pause", []],
+  ["continue", ["old:1"]],
+] as const)("a child with onOrphaned: %s follows it while its process pauses", async (onOrphaned, early) => {
+  const layout: Layout = (here, set) => {
+    const children = [child("writer", here, { commands: { set }, onOrphaned })];
+    return node(GATEWAY, here, { children, onOrphaned: "pause" });
+  };
+  const { world, old, writes, set } = await shopWith(layout);
   world.kill("shop");
   await world.run(15_000);
   set(1, WRITER, old);
   await world.run(5_000);
-  expect(writes).toEqual([]);
+  expect(writes).toEqual(early);
   world.restart("shop");
   await world.run(10_000);
   expect(writes).toEqual(["old:1"]);
+});
+
+test("every child waits if its process has stalled while it paused", async () => {
+  const { world, old, writes, set, freeze } = await shopWith(withWriter({ onOrphaned: "pause" }));
+  world.kill("shop");
+  await world.run(15_000);
+  await freeze(() => {}, { isReplaced: false });
+  set(1, WRITER, old);
+  await world.run(5_000);
+  expect(writes).toEqual([]);
 });
 
 test.each([

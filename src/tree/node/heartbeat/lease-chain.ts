@@ -10,6 +10,7 @@
  * LC4. A node stays in its chain when its session ends, because it may still have old calls.
  * LC5. A supervised child in another thread or process cannot ask the head, so its supervisor holds back the commands
  *      that it relays to that child.
+ * LC6. A head that pauses without its parent holds the descendants that have that policy too, and all after a stall.
  */
 import type { Clock } from "../../../base/time/clock.js";
 import type { Call } from "../../calls/call.js";
@@ -117,15 +118,17 @@ export class LeaseChain {
 
   #headPermits({ origin }: Call, nowMs: number): boolean {
     const head = this.#head();
-    if (head.#isValidForDescendants(nowMs)) return true;
+    const pauses = this.#port.core.options.onOrphaned === "pause";
+    if (head.#isValidForDescendant(nowMs, pauses)) return true;
     return head.#exempts(origin === null ? this.#port.core.commander : origin.caller);
   }
 
-  #isValidForDescendants(nowMs: number): boolean {
+  #isValidForDescendant(nowMs: number, pauses: boolean): boolean {
     const { core, lease, pulse } = this.#port;
     if (core.options.autonomous || lease.isOfRoot) return true; // LC2
     if (this.#isRevoked) return false; // LC1
-    return core.isOver || lease.isValid(pulse.latenessMs(nowMs));
+    if (core.isOver || lease.isValid(pulse.latenessMs(nowMs))) return true;
+    return !pauses && !lease.hasStalled; // LC6
   }
 
   #exempts(caller: string | null): boolean {

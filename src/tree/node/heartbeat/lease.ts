@@ -42,6 +42,11 @@ export class Lease {
     return this.#confirmingSeq > 0;
   }
 
+  /** Like `isUnconfirmed`, but also if there was no session to ask in. */
+  get hasStalled(): boolean {
+    return this.isUnconfirmed || this.#hasStoodStill;
+  }
+
   /** Whether a handler may start now; if not, work is resumed once one may. `latenessMs` says how late our own beat is. */
   isValid(latenessMs: number): boolean {
     this.noteStall(latenessMs);
