@@ -1,10 +1,12 @@
 /** Handlers that compute. The tests count event-loop iterations, and measure no time. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { expect, onTestFinished, test } from "vitest";
-import { assign, createMachine, fromCallback, fromPromise } from "xstate";
+import { type AnyActorRef, type AnyEventObject, assign, createMachine, fromCallback, fromPromise } from "xstate";
 import { z } from "zod";
 import { actorKind, liveKind, startApp } from "../../src/app.js";
 import { createNode, memoryTransport, nodeChildren, nodeDocument, sendToNode } from "../../src/index.js";
+
+type Step = { event: AnyEventObject; self: AnyActorRef };
 
 const APP = { name: "shop", storage: "memory", logger: "silent" } as const;
 const IDS = ["a", "b", "c", "d", "e", "f"];
@@ -186,7 +188,7 @@ test.each([
 ])("the events of one batch yield and keep their order, %s a schema", async (_, machineOptions) => {
   const { compute, done } = computations();
   const got: string[] = [];
-  const page = { actions: [({ event }) => void got.push(event.id), compute] };
+  const page = { actions: [({ event }: Step) => void got.push(event["id"]), compute] };
   const entry = IDS.map((id) => sendToNode("renderer", { type: "page", id }));
   const renderer = { id: "renderer", machine: createMachine({ on: { page } }), machineOptions };
   await startedNode({ machine: createMachine({ entry }), children: [renderer] });
@@ -197,13 +199,13 @@ test.each([
 test("a batch that outlasts its call is not overtaken by the next one", async () => {
   const { compute, done } = computations(13);
   const got: number[] = [];
-  let sender;
+  let sender: AnyActorRef;
   const page = (number: number) => sendToNode("renderer", { type: "page", number });
-  const note = ({ event }): void => {
-    got.push(event.number);
-    if (event.number === 7) sender.send({ type: "more" });
+  const note = ({ event }: Step): void => {
+    got.push(event["number"]);
+    if (event["number"] === 7) sender.send({ type: "more" });
   };
-  const entry = [({ self }) => void (sender = self), ...Array.from({ length: 12 }, (_, number) => page(number))];
+  const entry = [({ self }: Step) => void (sender = self), ...Array.from({ length: 12 }, (_, number) => page(number))];
   const renderer = { id: "renderer", machine: createMachine({ on: { page: { actions: [note, compute] } } }) };
   const machine = createMachine({ entry, on: { more: { actions: page(12) } } });
   await startedNode({ machine, children: [renderer], commandTimeoutMs: 400 });
@@ -237,7 +239,7 @@ test("the documents of children yield", async () => {
 test("a broadcast yields between members, and reaches all of them before the next one", async () => {
   const { compute, done } = computations(2 * IDS.length);
   const got: string[] = [];
-  const note = ({ event }): void => void got.push(event.text);
+  const note = ({ event }: Step): void => void got.push(event["text"]);
   const kind = liveKind("member", createMachine({ on: { say: { actions: [note, compute] } } }));
   await using app = await startApp(APP);
   const members = app.live.of(kind);

@@ -1,9 +1,20 @@
 /** `testNode` with `races`: what it finds, what it must not report, and what its failures show. */
 import assert from "node:assert/strict";
 import { describe, expect, it } from "vitest";
-import { assign, createMachine, fromCallback, fromPromise, sendParent, setup, spawnChild } from "xstate";
+import {
+  type AnyEventObject,
+  assign,
+  createMachine,
+  fromCallback,
+  fromPromise,
+  sendParent,
+  setup,
+  spawnChild,
+} from "xstate";
 import { callTree, createNode, nodeChildren, nodeDocument, sendToNode } from "../../src/index.js";
-import { testNode } from "../../src/testing/index.js";
+import { type Here, testNode } from "../../src/testing/index.js";
+
+type Check = NonNullable<NonNullable<Parameters<typeof testNode>[1]>["check"]>;
 
 const RACES = { subtree: true, races: true };
 const failureOf = (test: Promise<unknown>): Promise<string> =>
@@ -11,7 +22,7 @@ const failureOf = (test: Promise<unknown>): Promise<string> =>
     () => "",
     (error: Error) => error.message,
   );
-const tree = (options: object) => (here) => createNode({ path: "top", ...options, ...here });
+const tree = (options: object) => (here: Here) => createNode({ path: "top", ...options, ...here });
 
 describe("an answer that crosses a repeated request", () => {
   const desk = createMachine({
@@ -36,7 +47,7 @@ describe("an answer that crosses a repeated request", () => {
       machineOptions: { children: () => [{ id: "ledger" }] },
       supervision: { template: { machine: ledger } },
     };
-    const create = (here) => {
+    const create = (here: Here) => {
       bookings = 0;
       return tree({ machine: desk, ...(isListed ? listed : { children: [{ id: "ledger", machine: ledger }] }) })(here);
     };
@@ -70,10 +81,10 @@ describe("a crash", () => {
   };
   const source = createMachine({ initial: "empty", states });
 
-  function copying(check: (file: number[], situation) => void, more = {}) {
+  function copying(check: (file: number[], situation: Parameters<Check>[1]) => void, more = {}) {
     let file: number[] = [];
     const copy = createMachine({ on: { line: { actions: ({ event }) => void file.push(event["number"]) } } });
-    const create = (here) => {
+    const create = (here: Here) => {
       file = [];
       return tree({ machine: source, children: [{ id: "copy", machine: copy }], ...more })(here);
     };
@@ -97,7 +108,7 @@ describe("a crash", () => {
 
   it("is unsettled until the restart, also if the parent stays SYNCHRONIZED", async () => {
     const seen = new Set<string>();
-    const note = (_, { views, isSettled, hasStopped, before }): void => {
+    const note: Parameters<typeof copying>[0] = (_, { views, isSettled, hasStopped, before }): void => {
       if (!hasStopped && before) seen.add(`${isSettled} ${views["top.copy"]?.status === "active"}`);
     };
     await copying(note, { thresholds: { degraded: { count: 2 }, failed: { count: 3 } } });
@@ -121,11 +132,11 @@ it("lets time pass between the steps of a single machine, which is always settle
       expired: {},
     },
   });
-  const check = (_, { view, before, isSettled }): void => {
+  const check: Check = (_, { view, before, isSettled }): void => {
     assert.ok(isSettled);
-    assert.ok(view.value !== "expired" || before?.value.open !== "paying", "abandoned");
+    assert.ok(view.value !== "expired" || JSON.stringify(before?.value) !== '{"open":"paying"}', "abandoned");
   };
-  const create = (here) => createNode({ path: "top.offer", machine, ...here });
+  const create = (here: Here) => createNode({ path: "top.offer", machine, ...here });
   const options = { events: [{ type: "pay" }], check, maxSteps: 200 };
   expect(await failureOf(testNode(create, options))).toBe("");
   expect(await failureOf(testNode(create, { ...options, races: true }))).toMatch(/time passes[^]*abandoned/);
@@ -161,7 +172,7 @@ it.each([1, 2, 3])(
         },
       },
     });
-    const create = (here) =>
+    const create = (here: Here) =>
       createNode({
         path: "shop.top",
         machine,
@@ -195,12 +206,14 @@ it.each([1, 2, 3])(
 it("fails no seed for an event that is repeated after a restart, without races", async () => {
   const fan = createMachine({ initial: "off", states: { off: { on: { run: "on" } }, on: {} } });
   const run = sendToNode("fan", { type: "run" });
-  const on = { "node.child": { guard: ({ event }) => event.status === "down", actions: run } };
+  const on = {
+    "node.child": { guard: ({ event }: { event: AnyEventObject }) => event["status"] === "down", actions: run },
+  };
   const create = tree({
     machine: createMachine({ entry: run, invoke: { src: nodeChildren }, on }),
     children: [{ id: "fan", machine: fan }],
   });
-  const check = (node, { views, hasStopped }): void =>
+  const check: Check = (node, { views, hasStopped }): void =>
     assert.ok(hasStopped || node.state !== "SYNCHRONIZED" || views["top.fan"]?.value === "on");
   const seeds = Array.from({ length: 10 }, (_, seed) => seed + 1);
   for (const seed of seeds) expect(await failureOf(testNode(create, { subtree: true, seed, check }))).toBe("");
@@ -208,16 +221,19 @@ it("fails no seed for an event that is repeated after a restart, without races",
 
 it("crashes a descendant with every context before it says that it is complete", async () => {
   const worker = createMachine({ on: { job: {} } });
-  const count = assign({ attempts: ({ context }) => context.attempts + 1 });
-  const machine = createMachine({
+  const machine = setup({
+    types: { context: {} as { attempts: number } },
+    actors: { nodeChildren },
+    actions: { count: assign({ attempts: ({ context }) => context.attempts + 1 }) },
+  }).createMachine({
     context: { attempts: 0 },
-    invoke: { src: nodeChildren },
+    invoke: { src: "nodeChildren" },
     on: {
-      failed: { guard: ({ context }) => context.attempts < 3, actions: count },
-      "node.child": { guard: ({ event }) => event["status"] === "down", actions: count },
+      failed: { guard: ({ context }) => context.attempts < 3, actions: "count" },
+      "node.child": { guard: ({ event }) => event["status"] === "down", actions: "count" },
     },
   });
-  const check = (node, { view }): void =>
+  const check: Check = (node, { view }): void =>
     assert.ok(view.context.attempts <= 3 || node.state !== "SYNCHRONIZED", "a fourth");
   const test = testNode(tree({ machine, children: [{ id: "worker", machine: worker }] }), {
     subtree: true,

@@ -1,8 +1,16 @@
 /** What a machine is told of a child that cannot start, and what the log says of events that are lost. */
 import { describe, expect, it } from "vitest";
 import { type AnyEventObject, createMachine, sendParent } from "xstate";
-import { createNode, DependencyDownError, machineAt, nodeChildren, sendToNode } from "../../../src/index.js";
-import { testNode } from "../../../src/testing/index.js";
+import {
+  createNode,
+  DependencyDownError,
+  machineAt,
+  type Node,
+  nodeChildren,
+  sendToNode,
+  type StartContext,
+} from "../../../src/index.js";
+import { type Here, type MachineSituation, testNode } from "../../../src/testing/index.js";
 import { listener, stage } from "./stage.js";
 
 function following(options: object) {
@@ -40,8 +48,13 @@ describe("node.childFailed", () => {
   });
 
   it.each([
-    ["start", (need) => ({ start: ({ path, transport, clock }) => need() ?? createNode({ path, transport, clock }) })],
-    ["machine", (need) => ({ machine: createMachine({ entry: need }) })],
+    [
+      "start",
+      (need: () => void) => ({
+        start: ({ path, transport, clock }: StartContext) => (need(), createNode({ path, transport, clock })),
+      }),
+    ],
+    ["machine", (need: () => void) => ({ machine: createMachine({ entry: need }) })],
   ])("tells of a child whose %s waits for a dependency, and is followed by up", async (_, templateWith) => {
     let isDown = true;
     const need = (): void => {
@@ -110,7 +123,7 @@ describe("testNode", () => {
     ["a declared descendant", { children: [{ id: "a", machine: child }] }, true],
     ["a listed child", listing({ machine: child }), false],
     ["a listed descendant", listing({ machine: child }), true],
-  ])("lets %s fail to start", async (_, options, subtree) => {
+  ])("lets %s fail to start", async (_, options: object, subtree) => {
     const report = await testNode((here) => createNode({ path: "hq", machine: desk, ...options, ...here }), {
       subtree,
     });
@@ -123,26 +136,27 @@ describe("testNode", () => {
       initial: "idle",
       states: { idle: { on: { go: "busy" } }, busy: { on: { "node.childFailed": {} } } },
     });
-    const children = ({ value }) => (value === "busy" ? [{ id: "job" }] : []);
+    const children = ({ value }: { value: unknown }) => (value === "busy" ? [{ id: "job" }] : []);
     const supervision = { template: { machine: child, restart: "temporary" } } as const;
-    const create = (here) =>
+    const create = (here: Here) =>
       createNode({ path: "hq", machine: batch, machineOptions: { children }, supervision, ...here });
-    const check = (node, { view, children: running, before }): void => {
+    const check = (node: Node, { view, children: running, before }: MachineSituation): void => {
       if (before?.value === "idle" && view.value === "busy" && node.state === "SYNCHRONIZED")
         expect(running).toEqual(["job"]);
     };
     const options = { events: [{ type: "go" }], check };
-    const error = await testNode(create, options).catch((thrown: Error) => thrown);
+    const error = (await testNode(create, options).catch((thrown: unknown) => thrown)) as Error;
     expect(error.message).toContain("send go, and new children cannot start");
     await expect(testNode(create, { ...options, replay: error.message })).rejects.toThrow(/cannot start/);
   });
 });
 
 describe("events that are lost at the sender's end", () => {
-  async function till(end: (parts: ReturnType<typeof stage>, send: (type: string) => void, node) => unknown) {
+  async function till(end: (parts: ReturnType<typeof stage>, send: (type: string) => void, node: Node) => unknown) {
     const all = stage();
     const levels: string[] = [];
-    const note = (level: string) => (fields) => void (fields.event === "machine.dropped" && levels.push(level));
+    const note = (level: string) => (fields: { event?: string }) =>
+      void (fields.event === "machine.dropped" && levels.push(level));
     const logger = { debug() {}, info: note("info"), warn: note("warn"), error() {} };
     const on = {
       sell: { actions: sendParent({ type: "sale" }) },

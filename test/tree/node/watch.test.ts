@@ -642,7 +642,9 @@ test.each(["shop", "shop.till"])(
   async (path) => {
     const clock = new SimulatedClock();
     const transport = memoryTransport({ clock });
-    const children = [{ id: "till", start: (here) => createNode({ path: here.path, transport, clock }) }];
+    const children = [
+      { id: "till", start: (here: { path: string }) => createNode({ path: here.path, transport, clock }) },
+    ];
     const shop = createNode({ path: "shop", transport, clock, logger: "silent", children });
     void shop.start();
     await clock.advance(1_000);
