@@ -1,55 +1,58 @@
-// A charger's connection: a live actor in the replica that holds its socket.
+// A charger's connection: a live actor in the replica that holds its socket. It keeps nothing that a new one would need.
+import { sendToNode } from "fractal-tree";
 import { liveKind, sendToActor } from "fractal-tree/app";
 import { raise, setup } from "xstate";
-import { z } from "zod";
+import { type Command, Frame } from "./protocol.js";
 
 export const SILENCE_MS = 90_000;
 
-// A reading names its session and gives the total so far, so a new connection needs nothing from the one before.
-const Frame = z.union([
-  z.object({ type: z.literal("heartbeat") }),
-  z.object({ type: z.enum(["meter", "finished"]), session: z.string().min(1), wh: z.number().nonnegative() }),
-]);
-
-export type Frame = z.infer<typeof Frame>;
-export type Start = { type: "start"; session: string; wh: number };
-type Connection = { socket: { send(text: string): void } };
+type Connection = { id: string; site: string; socket: { send(text: string): void } };
 
 const machine = setup({
   types: {
     input: {} as Connection,
     context: {} as Connection,
-    events: {} as { type: "received"; text: string } | Frame | Start,
+    events: {} as { type: "received"; text: string } | Frame | Command,
   },
   actions: {
+    // The kind is given by its name, because session.ts imports this file.
     report: sendToActor(
       "session",
       (_, reading: { type: string; session: string; wh: number }) => reading.session,
       (_, { type, wh }) => ({ type, wh }),
     ),
+    write: ({ context, event }) => context.socket.send(JSON.stringify(event)),
   },
 }).createMachine({
   context: ({ input }) => input,
   initial: "online",
   states: {
     online: {
-      initial: "idle",
       after: { [SILENCE_MS]: "silent" },
       on: {
         // Each frame restarts the timer. One that cannot be parsed crashes this actor, and no other.
         received: {
-          target: "online.previous",
+          target: "online",
           reenter: true,
           actions: raise(({ event }) => Frame.parse(JSON.parse(event.text))),
         },
-        meter: { target: ".charging", actions: { type: "report", params: ({ event }) => event } },
-        finished: { target: ".idle", actions: { type: "report", params: ({ event }) => event } },
-        start: { target: ".charging", actions: ({ context, event }) => context.socket.send(JSON.stringify(event)) },
+        meter: {
+          actions: [
+            { type: "report", params: ({ event }) => event },
+            sendToNode(
+              ({ context }) => `grid.sites.${context.site}`,
+              ({ context, event }) => ({ type: "request", charger: context.id, askedAtMs: event.askedAtMs }),
+            ),
+          ],
+        },
+        finished: { actions: { type: "report", params: ({ event }) => event } },
+        start: { actions: "write" },
+        grant: { actions: "write" },
+        receipt: { actions: "write" },
       },
-      states: { idle: {}, charging: {}, previous: { type: "history" } },
     },
     silent: { type: "final" },
   },
 });
 
-export const charger = liveKind("charger", machine, { publicContext: () => ({}) });
+export const charger = liveKind("charger", machine, { publicContext: ({ site }) => ({ site }) });

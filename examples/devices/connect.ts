@@ -4,9 +4,10 @@ import type { App } from "fractal-tree/app";
 import type { WebSocket } from "ws";
 import { charger } from "./charger.js";
 
-export async function connect(app: App, id: string, socket: WebSocket): Promise<void> {
+export async function connect(app: App, url: string, socket: WebSocket): Promise<void> {
+  const [, site = "", id = ""] = url.split("/");
   const frames = on(socket, "message", { close: ["close"] }); // buffers while start waits
-  await using here = await app.live.of(charger).start(id, { socket });
+  await using here = await app.live.of(charger).start(id, { id, site, socket });
   void here.ended.then((why) => socket.close(4000, why));
   for await (const [data] of frames) await here.send({ type: "received", text: String(data) });
 }

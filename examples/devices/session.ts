@@ -1,45 +1,73 @@
-// A charging session: a durable actor, which outlives connections and replicas.
-import { actorKind, callLive } from "fractal-tree/app";
+// A charging session, and the account that it bills: durable actors, which outlive connections and replicas.
+import { actorKind, sendToActor } from "fractal-tree/app";
 import { assign, setup } from "xstate";
 import { charger } from "./charger.js";
 
+export const REPEAT_MS = 5_000;
 export const ABANDONED_MS = 3_600_000;
 const CENTS_PER_KWH = 40;
 
-type Order = { id: string; charger: string; wh: number };
+const centsOf = (wh: number) => Math.round((wh * CENTS_PER_KWH) / 1_000);
+
+// An event between durable actors is applied exactly once, so an account can simply add.
+export const account = actorKind(
+  "account",
+  setup({
+    types: { context: {} as { cents: number }, events: {} as { type: "bill"; cents: number } },
+  }).createMachine({
+    context: { cents: 0 },
+    on: { bill: { actions: assign({ cents: ({ context, event }) => context.cents + event.cents }) } },
+  }),
+);
+
+type Order = { id: string; charger: string; account: string };
 
 const machine = setup({
   types: {
     input: {} as Order,
-    context: {} as { order: Order; wh: number; cents: number },
+    context: {} as Order & { wh: number },
     events: {} as { type: "meter" | "finished"; wh: number },
   },
-  actors: { tellCharger: callLive(charger) },
-  actions: { record: assign({ wh: ({ context, event }) => Math.max(context.wh, event.wh) }) },
+  actions: {
+    record: assign({ wh: ({ context, event }) => Math.max(context.wh, event.wh) }),
+    sendStart: sendToActor(
+      charger,
+      ({ context }) => context.charger,
+      ({ context }) => ({ type: "start", session: context.id }),
+    ),
+    sendBill: sendToActor(
+      account,
+      ({ context }) => context.account,
+      ({ context }) => ({ type: "bill", cents: centsOf(context.wh) }),
+      { create: {} },
+    ),
+    sendReceipt: sendToActor(
+      charger,
+      ({ context }) => context.charger,
+      ({ context }) => ({ type: "receipt", session: context.id, cents: centsOf(context.wh) }),
+    ),
+  },
 }).createMachine({
-  context: ({ input }) => ({ order: input, wh: 0, cents: 0 }),
-  initial: "starting",
-  // A reading can arrive before the answer to the start.
-  on: { meter: { target: ".charging", actions: "record" }, finished: { target: ".billed", actions: "record" } },
+  context: ({ input }) => ({ ...input, wh: 0 }),
+  initial: "open",
   states: {
-    starting: {
-      invoke: {
-        src: "tellCharger",
-        input: ({ context: { order } }) => ({
-          id: order.charger,
-          event: { type: "start", session: order.id, wh: order.wh },
-        }),
-        onDone: "charging",
-        onError: "offline",
+    open: {
+      // A charger that never reports the end is billed by its last reading.
+      after: { [ABANDONED_MS]: "billed" },
+      on: {
+        meter: { target: ".charging", reenter: true, actions: "record" },
+        finished: { target: "billed", actions: "record" },
+      },
+      initial: "starting",
+      states: {
+        starting: { entry: "sendStart", after: { [REPEAT_MS]: { target: "starting", reenter: true } } },
+        charging: {},
       },
     },
-    // A charger that never reports the end is billed by its last reading.
-    charging: { after: { [ABANDONED_MS]: "billed" } },
-    // Not final: a start whose answer was lost may have reached the charger, whose readings then count.
-    offline: { after: { [ABANDONED_MS]: "billed" } },
+    // Not final: a charger that has missed its receipt reports again, and gets another receipt but no second bill.
     billed: {
-      type: "final",
-      entry: assign({ cents: ({ context }) => Math.round((context.wh * CENTS_PER_KWH) / 1_000) }),
+      entry: ["sendBill", "sendReceipt"],
+      on: { meter: { actions: "sendReceipt" }, finished: { actions: "sendReceipt" } },
     },
   },
 });
