@@ -1,4 +1,5 @@
-// A site shares its power limit among its chargers: a supervised machine, which stores nothing.
+// A site shares its power limit among its chargers: a supervised machine, which stores nothing. The limit holds while
+// only one copy of the site runs, so real chargers also need a fuse.
 import { sendToActor } from "fractal-tree/app";
 import { assign, createMachine, enqueueActions, setup } from "xstate";
 import { charger } from "./charger.js";

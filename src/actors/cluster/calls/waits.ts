@@ -52,7 +52,7 @@ class FirstHostDeadline extends Deadline {
 
 export function unknownKind({ kind }: Router, id: string | null): ActorError {
   const reason =
-    "no node of this tree hosts the kind; check its name, and list it in the option actors or call actors(node).host([kind])";
+    "no node of this tree hosts the kind; check its name, and list it in the option actors or call actors(node).host([kind]); for a live kind, pass the kind instead of its name";
   return new ActorError({ code: "ACTOR_KIND_UNKNOWN", kind, id, reason });
 }
 
