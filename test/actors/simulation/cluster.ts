@@ -1,4 +1,5 @@
 /** The processes of a run: a root, hosts and clients. A process that is killed or whose node ends is started again. */
+import type { AnyStateMachine } from "xstate";
 import { type ActorHost, type ActorKind, actors } from "../../../src/actors.js";
 import { createClient, createNode, type Logger, type Node } from "../../../src/index.js";
 import { codeOf, textOf } from "../../../src/base/mishaps.js";
@@ -24,6 +25,8 @@ export interface Release {
 export interface Program {
   hosting(process: SimulatedHost): ReturnType<typeof hosting>;
   kind(member: Member, node: Node): ActorKind;
+  /** The machine of each host's node, if any. */
+  readonly hostMachine?: AnyStateMachine | undefined;
   /** The earlier release that the hosts of a version run, if any. */
   releaseOf?(version: number): Release | undefined;
 }
@@ -86,7 +89,8 @@ export class Cluster {
     const here = { transport: process.transport, clock: process.clock, random: process.random };
     const options = { ...here, logger: this.#logger(name) };
     const release = this.#releaseOf(role, version);
-    const child = (): Node => release.createNode({ path: `${ROOT}.${role}`, ...options });
+    const machine = this.#options.program.hostMachine;
+    const child = (): Node => release.createNode({ path: `${ROOT}.${role}`, ...options, ...(machine && { machine }) });
     const node = role.startsWith("c") ? null : role === ROOT ? this.#root(process, options) : child();
     const endpoint = node ?? createClient({ root: ROOT, name: role, ...options });
     const member = { name, role, process, node, version, actors: release.actors(endpoint).of(KIND), host: null };

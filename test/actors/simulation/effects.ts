@@ -1,4 +1,5 @@
 /** The world outside the machine. It checks each effect against the history, and fails the steps that it was told to. */
+import { type AnyStateMachine, createMachine } from "xstate";
 import { attemptOf } from "../../../src/actors.js";
 import type { Node } from "../../../src/index.js";
 import { propertyOf } from "../../../src/base/mishaps.js";
@@ -13,6 +14,8 @@ import type { Environment, Job } from "./machine.js";
 export interface HostProcess {
   readonly name: string;
   readonly node: Node;
+  /** Whether its node runs the machine of `Effects.listener`. */
+  readonly isListening: boolean;
   crash(): void;
 }
 
@@ -56,6 +59,7 @@ export class Effects {
   of(host: HostProcess): Environment {
     return {
       isPlain: false,
+      listenerPath: host.isListening ? host.node.path : undefined,
       nowMs: () => host.node.clock.wallNow(),
       applying: (event) => {
         if (event.type === "fail") throw injected();
@@ -65,6 +69,11 @@ export class Effects {
       work: (job, self, signal) => this.#work(host, job, attemptOf(self).idempotencyKey, signal),
       produce: (cause, send) => this.#produce(host, cause, send),
     };
+  }
+
+  /** Returns a machine for a host's node, which checks what the host's actors send to it. */
+  listener(): AnyStateMachine {
+    return createMachine({ on: { applied: { actions: ({ event }) => this.#heard(event as unknown as Applied) } } });
   }
 
   /** An event of an actor's own that still has to be applied, or null. */
@@ -174,6 +183,16 @@ export class Effects {
     if (this.#seen.has(what)) this.#journal.violated("commit-first", `${what} ran twice`);
     this.#seen.add(what);
     this.#lastActed.set(applied.life, nameOf(applied.event));
+  }
+
+  #heard(applied: Applied): void {
+    const name = nameOf(applied.event);
+    const what = `the sendToNode of ${name}`;
+    this.#journal.note(`${what} arrives`);
+    if (!this.#history.mayBeCommitted(applied)) this.#journal.violated("sent-after-commit", `${what} has no commit`);
+    if (this.#history.lost.has(name)) return;
+    if (this.#seen.has(what)) this.#journal.violated("sent-after-commit", `${what} arrived twice`);
+    this.#seen.add(what);
   }
 
   /** The database may have lost the step that gave out a key. */

@@ -24,6 +24,8 @@ export type Invariant =
    * repeats.
    */
   | "commit-first"
+  /** Nothing leaves a durable step before its commit: an event of `sendToNode` arrives after it, and at most once. */
+  | "sent-after-commit"
   /** A timer fires once, not early by its host's clock, and not after it was cancelled. */
   | "timers"
   /**

@@ -16,6 +16,7 @@ import {
   stopChild,
 } from "xstate";
 import { type ActorKind, actorKind, sendToActor, type StoredSnapshot } from "../../../src/actors.js";
+import { sendToNode } from "../../../src/index.js";
 import { type Applied, messagesOf, type RecorderContext, type RecorderEvent, type RecorderInput } from "./events.js";
 import type { Settings } from "./settings.js";
 
@@ -30,6 +31,8 @@ export interface Environment {
   work(job: Job, self: object, signal: AbortSignal): Promise<void>;
   /** Sends the events of an `echo` or a `stream` to their actor. */
   produce(cause: Applied, send: (event: RecorderEvent) => void): void;
+  /** The node to which each step reports with `sendToNode`, if any. */
+  readonly listenerPath?: string | undefined;
   /** Plain XState cannot run `sendToActor`. */
   readonly isPlain: boolean;
 }
@@ -111,6 +114,7 @@ export function recorderMachine(environment: Environment, version: number): AnyS
         const applied = { type: "applied", event, life, id };
         enqueue(() => environment.acted("action", applied));
         enqueue.emit(applied);
+        if (environment.listenerPath !== undefined) enqueue(sendToNode(environment.listenerPath, applied));
         enqueue.assign({ log: ({ context }) => [...context.log, { ...event, atMs: environment.nowMs() }] });
         enqueue.assign({ blankFields: ({ context }) => Object.keys(context.blank).length });
         enqueue.assign(() => (environment.applying(event), {}));

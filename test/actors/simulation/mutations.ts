@@ -64,6 +64,13 @@ const BUGS: readonly Bug[] = [
     "exec(info, params)",
   ],
   [
+    "sent-before-commit",
+    "an event of sendToNode leaves inside the step",
+    "src/actors/statechart/durable-actor.ts",
+    'if (this.isStepping) this.effect({ type: "action", name: "xstate.sendTo", run: deliver });',
+    "if (this.isStepping) deliver();",
+  ],
+  [
     "early-timer",
     "a timer that is nearly due fires with another one",
     `${SHARD}/steps/timeline.ts`,

@@ -11,6 +11,12 @@ it.each([1, 3, 61, 2, 4, 6, 8, 10, 12, 14, 26])("keeps the invariants with seed 
   expect((await new ActorsRun(seed).run()).broken).toEqual([]);
 });
 
+it("checks events that the actors send to nodes", async () => {
+  const run = new ActorsRun(3);
+  await run.run();
+  expect(run.journal.lines).toContainEqual(expect.stringMatching(/the sendToNode of .* arrives/));
+});
+
 it("does not count the mark of a live host that has lost its shard as a crash", async () => {
   expect((await new ActorsRun(9968).run()).broken).toEqual([]);
 });

@@ -57,10 +57,15 @@ export class Stage {
     const database = (this.database = new Database({ clock, random, journal, history, keys, shards }));
     const storage = (this.storage = new Storage(database));
     const effects = (this.effects = new Effects(history, journal, database, settings.kind.promisesMax));
+    // The other seeds keep hosts without a machine, as most hosts are.
+    const hostMachine = seed % 3 === 0 ? effects.listener() : undefined;
     const program: Program = {
+      hostMachine,
       hosting: (process) => hosting(memoryLog({ clock: process.clock })),
       kind: (member, node) => {
-        const environment = effects.of({ name: member.name, node, crash: () => this.cluster.kill(member, 10) });
+        const isListening = hostMachine !== undefined && node.path !== ROOT;
+        const crash = (): void => this.cluster.kill(member, 10);
+        const environment = effects.of({ name: member.name, node, isListening, crash });
         return recorderKind(environment, member.version, settings);
       },
     };
