@@ -14,6 +14,7 @@ async function tell(seed: number): ReturnType<Simulation["tell"]> {
 const simulator: Simulator = {
   copied: [
     "test/actors/simulation",
+    "test/actors/memory-inbox.ts",
     "test/workflows/simulation/dags.ts",
     "test/log/simulation",
     "test/simulation/packed-release.ts",
