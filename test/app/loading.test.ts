@@ -8,3 +8,9 @@ it("fractal-tree/app loads the code of a storage or a server only when a set-up 
   const optional = /^pg$|nats|jet-stream|\/raft\/|\/dashboard\/|\/gateway\/|postgres\/database|log-actors/;
   expect(loaded.filter((file) => optional.test(file))).toEqual([]);
 });
+
+it("fractal-tree/actors does not load the code that runs a node's machine or a live actor", () => {
+  const loaded = loadedBy("dist/src/actors.js");
+  expect(loaded).toContain("src/actors/live/send-to-actor.ts");
+  expect(loaded.filter((file) => /machine\/host\.ts|plain-actor|live\/live\.ts/.test(file))).toEqual([]);
+});

@@ -25,7 +25,10 @@ export function bindMessenger(messenger: Messenger): void {
   const { node } = messenger;
   const transport = coreOf(node)?.options.transport;
   if (transport === undefined) return;
-  messengers.set(transport, (messengers.get(transport) ?? new Map<string, Messenger>()).set(node.path, messenger));
+  const byPath = messengers.get(transport) ?? new Map<string, Messenger>();
+  messengers.set(transport, byPath.set(node.path, messenger));
+  // A successor at the same path must not find it.
+  node.on("node.ended", () => void (byPath.get(node.path) === messenger && byPath.delete(node.path)));
 }
 
 /** Returns the messenger of the node, or of its nearest ancestor in this process. */
@@ -37,4 +40,10 @@ export function messengerOf(node: object | undefined): Messenger | undefined {
     if (messenger !== undefined) return messenger;
   }
   return undefined;
+}
+
+/** Only a replica sends under its own name for its descendants. Another ancestor would take them past `authorize`. */
+export function replicaMessengerOf(node: Endpoint): Messenger | undefined {
+  const messenger = messengerOf(node);
+  return messenger && coreOf(messenger.node)?.replica ? messenger : undefined;
 }

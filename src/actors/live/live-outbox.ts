@@ -4,17 +4,22 @@
  */
 import type { AnyEventObject } from "xstate";
 import { runDetached } from "../../base/async-context.js";
+import { sleep } from "../../base/async/sleep.js";
 import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
 import { DroppedEvents } from "../../tree/node/machine/dropped-events.js";
 import { copyOfEvent } from "../../tree/node/machine/event-copy.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { runtimeOf } from "../../tree/node/runtime-of.js";
 import { routerOf } from "../cluster/actors.js";
+import { isTransient } from "../cluster/directory-client.js";
 import { LastMessages } from "./last-messages.js";
 import type { LiveSender } from "./live-senders.js";
 
 /** For how long the root's word counts that no durable kind has a name, in milliseconds. */
 const VERDICT_MS = 10_000;
+/** How long events wait for the root's first word on a name, and the pause between two questions, in milliseconds. */
+const FIRST_VERDICT_WAIT_MS = 60_000;
+const ASK_PAUSE_MS = 250;
 const OF_THE_VIEW: ReadonlySet<string> = new Set(["ACTOR_NOT_STORABLE", "ACTOR_TOO_LARGE"]);
 
 export interface LiveMessage {
@@ -53,9 +58,11 @@ class LiveOutbox {
   /** `asDurable` is given for a kind's bare name, which a durable kind of another process may have too. */
   send({ kind, id, event }: LiveMessage, sender: LiveSender, asDurable?: (copy: AnyEventObject) => void): void {
     const copy = copyOfEvent(event);
-    const isLive = asDurable === undefined ? true : this.#isLive(kind);
+    // An event that gives the kind itself waits too, so that it overtakes none that gave the name.
+    const verdict = asDurable === undefined ? this.#verdicts.get(kind)?.isLive : this.#isLive(kind);
     const deliver = async (): Promise<unknown> => {
-      if (!(await isLive)) return asDurable?.(copy);
+      const isLive = await verdict;
+      if (asDurable !== undefined && isLive === false) return asDurable(copy);
       // A receiver in this process would otherwise take its step inside the sender's.
       await new Promise<void>((resolve) => this.#node.clock.defer(resolve));
       return sender(this.#node, id, copy);
@@ -72,11 +79,27 @@ class LiveOutbox {
     const { clock } = this.#node;
     const last = this.#verdicts.get(kind);
     if (last !== undefined && clock.now() < last.untilMs) return last.isLive;
-    const router = routerOf(this.#node, kind);
-    const answered = router.lookUp().then(() => router.isUnknown);
+    const answered = this.#askRoot(kind, last === undefined ? FIRST_VERDICT_WAIT_MS : 0);
     const verdict = { isLive: answered.catch(() => last?.isLive ?? false), untilMs: Infinity };
     void verdict.isLive.then(() => (verdict.untilMs = clock.now() + VERDICT_MS));
     this.#verdicts.set(kind, verdict);
     return verdict.isLive;
+  }
+
+  /** Resolves with whether no durable kind has the name. Asks again for `waitMs` while the root is away. */
+  async #askRoot(kind: string, waitMs: number): Promise<boolean> {
+    const { clock } = this.#node;
+    const router = routerOf(this.#node, kind);
+    const untilMs = clock.now() + waitMs;
+    for (;;) {
+      try {
+        await router.lookUp();
+        return router.isUnknown;
+      } catch (error) {
+        if (!isTransient(error) || router.shards > 0 || clock.now() >= untilMs) throw error;
+      }
+      await sleep(clock, ASK_PAUSE_MS, router.ended);
+      router.ended.throwIfAborted();
+    }
   }
 }

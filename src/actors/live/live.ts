@@ -33,7 +33,7 @@ import {
   WATCH,
   type WatchRequest,
 } from "./messages.js";
-import { outboxOf } from "./outbox.js";
+import { outboxOf, ownOutboxOf } from "./outbox.js";
 import { Registrar } from "./registrar.js";
 import type { Broadcast } from "./rooms/feed-items.js";
 import { RELAY, Relay } from "./rooms/relay.js";
@@ -228,7 +228,9 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     this.#stopAll();
     if (this.#fetched !== undefined) await this.#fetched;
     this.#sessions.close();
-    await Promise.all([this.#registrar.leave(), outboxOf(this.node).delivered()]);
+    // Any other node waits only briefly for its messages (`last-messages.ts`).
+    const delivered = this.core.replica === null ? undefined : ownOutboxOf(this.node).delivered();
+    await Promise.all([this.#registrar.leave(), delivered]);
   }
 
   #stopAll(): void {

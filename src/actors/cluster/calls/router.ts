@@ -7,7 +7,8 @@
  * AR4. After a timeout, an attempt ends as soon as its shard has another owner, however long it may take otherwise.
  * AR5. So does an attempt at a replica that has died. Either the caller or the root may be the first to know that.
  * AR6. A child with a proxy (`tree/node/machine/family.ts`) gets its listings from the proxy's router, and the proxy makes
- *      its calls in its name. Only a child that calls often calls by itself, because a direct route then pays off.
+ *      its calls in its name. A child calls by itself if it calls often or is one of few, because a direct route then
+ *      costs little, and outlasts the root.
  */
 import { type HostEntry, ownersOf } from "../../../../machines/actors/hosts.js";
 import { placeShards } from "../../../../machines/actors/placement.js";
@@ -18,6 +19,7 @@ import { sleep } from "../../../base/async/sleep.js";
 import { propertyOf, textOf, toError } from "../../../base/mishaps.js";
 import { actorOperation, type KindListing } from "../../directory/protocol.js";
 import { type DeathEvidence, deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
+import { familySizeOf } from "../../../tree/node/machine/family.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Shard } from "../../shard/shard.js";
@@ -89,6 +91,8 @@ const MOVE_CHECK_MS = 250;
 /** A child calls often if it makes more than so many calls within so many milliseconds (AR6). */
 const RARE_CALLS_MAX = 20;
 const RARE_PERIOD_MS = 10_000;
+/** Up to so many children of one proxy are few (AR6). */
+const FEW_CHILDREN_MAX = 10;
 
 const NO_OPTIONS: AttemptOptions = {};
 
@@ -251,7 +255,9 @@ export class Router {
       const command = actorOperation(this.kind, name);
       const via = proxy?.router.runtime;
       const reply: Promise<Reply<Value>> =
-        proxy === null || via === undefined || (via !== this.runtime && this.#callsOften())
+        proxy === null ||
+        via === undefined ||
+        (via !== this.runtime && (familySizeOf(via) <= FEW_CHILDREN_MAX || this.#callsOften()))
           ? inBackground(core, () => caller.call(path, command, sent, options))
           : inBackground(via.core, () => via.caller.callAs(proxy.caller, path, command, sent, options));
       if (holdMs === 0) this.#measure(reply);
