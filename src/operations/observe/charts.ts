@@ -1,7 +1,8 @@
 /** Words for the states and events of users' machines, for nodes and durable actors alike. */
 import type { StateValue } from "xstate";
 import { hasTransitionFor, type MachineChart } from "../../tree/statechart/describe.js";
-import { activeStates, innermostStates, isReservedType } from "../../tree/statechart/view.js";
+import { isReservedType } from "../../tree/protocol/machine-events.js";
+import { activeStates, innermostStates } from "../../tree/statechart/view.js";
 
 /** The innermost active states: `paid.packing`, or `lamp.on, fan.off` for parallel states. */
 export function stateText(value: StateValue): string {

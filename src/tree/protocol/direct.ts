@@ -11,6 +11,18 @@ export const TICKET_REQUEST = "ft.pool.route";
 export const OPERATION_HEADER = "route-for";
 /** The header of a ticket request with the least `authorizeCacheMs` on its way so far. */
 export const LIFETIME_HEADER = "route-ms";
+/** The header that asks for a _shared_ ticket, with which the caller calls in the names of its descendants. */
+export const SHARED_HEADER = "route-shared";
+
+/** Whether an operation can have shared tickets. */
+export function isShareable(operation: string): boolean {
+  return operation.startsWith("ft.");
+}
+
+/** The name on a shared ticket. No issuer offers such an operation, and it is no longer than the operation's own name. */
+export function sharedTicketName(operation: string): string {
+  return operation.replace("ft.", "ft-");
+}
 
 /** A direct route that a node did not let pass, although no `authorize` denied it. */
 export interface RouteRefusal {
@@ -60,6 +72,8 @@ export interface TicketGrant {
   /** Whether changes of the list are published. A group of one publishes none. */
   readonly published: boolean;
   readonly spare: SpareOptions | null;
+  /** True for a shared ticket. An issuer of 0.10.0 or older gives an ordinary one instead. */
+  readonly shared?: boolean;
 }
 
 function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {

@@ -33,3 +33,11 @@ export interface OneWayAnswer {
   /** The sender's parent is a pool, which has passed the events to a member. That member has ignored them. */
   readonly isPool?: boolean;
 }
+
+/** The event that takes a machine to a state with `route`. It is the only one of XState's own that callers send. */
+export const ROUTE_EVENT = "xstate.route";
+
+/** Whether only XState itself may send events of this type. */
+export function isReservedType(type: string): boolean {
+  return type.startsWith("xstate.") && type !== ROUTE_EVENT;
+}

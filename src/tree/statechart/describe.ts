@@ -1,7 +1,8 @@
 /** Describes a user's machine as plain JSON, so that tools can draw it without importing it. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
-import { isForCallers, ROUTE_EVENT, statePath } from "./view.js";
+import { ROUTE_EVENT } from "../protocol/machine-events.js";
+import { isForCallers, statePath } from "./view.js";
 
 /** The states, transitions and events of a machine. */
 export interface MachineChart {

@@ -1,5 +1,6 @@
 /** What callers see of a user's machine, and the functions that read a state value. Shared by nodes and durable actors. */
 import type { AnyStateMachine, ContextFrom, OutputFrom, SnapshotFrom, StateValue } from "xstate";
+import { isReservedType } from "../protocol/machine-events.js";
 
 /** A machine's snapshot as plain data. */
 export interface MachineView<Machine extends AnyStateMachine = AnyStateMachine> {
@@ -49,14 +50,6 @@ export function isStateValue(value: unknown): value is StateValue {
   return (
     typeof value === "object" && value !== null && !Array.isArray(value) && Object.values(value).every(isStateValue)
   );
-}
-
-/** The event that takes a machine to a state with `route`. It is the only one of XState's own that callers send. */
-export const ROUTE_EVENT = "xstate.route";
-
-/** Whether only XState itself may send events of this type. */
-export function isReservedType(type: string): boolean {
-  return type.startsWith("xstate.") && type !== ROUTE_EVENT;
 }
 
 /** Whether a caller can cause a transition with this event. That of `always` is empty. */

@@ -7,7 +7,8 @@ import type { KindTypes } from "../browser/wire.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { callable, known, list, record } from "../../base/option-checks.js";
-import { eventProblem, ROUTE_EVENT, type StateOf } from "../../tree/statechart/view.js";
+import { ROUTE_EVENT } from "../../tree/protocol/machine-events.js";
+import { eventProblem, type StateOf } from "../../tree/statechart/view.js";
 
 /** What `allow` decides on. */
 export interface ActorAccess<User> {

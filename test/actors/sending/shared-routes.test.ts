@@ -4,7 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, it } from "vitest";
 import { createMachine, enqueueActions } from "xstate";
-import { actors } from "../../../src/actors.js";
+import { actorKind, actors } from "../../../src/actors.js";
 import { callCountsOf } from "../../../src/actors/cluster/calls/call-counts.js";
 import { sendToActor } from "../../../src/app.js";
 import { type Node, nodeOf, type PassingCall } from "../../../src/index.js";
@@ -16,8 +16,11 @@ interface Args {
   readonly system: object;
 }
 
-/** More than the few that keep routes of their own. */
 const MANY = 11;
+
+function isNotSecond({ caller, name }: PassingCall): boolean {
+  return caller !== "shop.site.c1" || name !== "ft.actor.bill.send";
+}
 
 async function siteWith(count: number, options?: Parameters<typeof tree>[0]) {
   const made = await tree(options);
@@ -43,7 +46,7 @@ it("sixty children that call rarely cause at most 1.5 times the messages of thei
   expect((await messagesOf("child")) / (await messagesOf("parent"))).toBeLessThanOrEqual(1.5);
 });
 
-it("a child that calls often gets a direct route, keeps its order, and goes on without the root", async () => {
+it("a child keeps its order while it changes to the direct route, and goes on without the root", async () => {
   const { cluster, world, nodes, durable, heard } = await siteWith(MANY);
   const send = (n: number) =>
     actors(nodes[0] as Node)
@@ -60,17 +63,53 @@ it("a child that calls often gets a direct route, keeps its order, and goes on w
   expect(heard.durable).toEqual(range(61));
 });
 
-it("a few children that call rarely go on without the root", async () => {
-  const { cluster, world, nodes, call, heard } = await siteWith(MANY - 1);
-  for (const n of range(6)) {
+it.each([
+  ["shared routes", {}],
+  ["their own routes, past a rule", { host: { authorize: () => true, authorizeCacheMs: 60_000 } }],
+])("many children that call rarely go on without the root, on %s", async (_, options) => {
+  const { cluster, world, nodes, call, heard } = await siteWith(MANY, options);
+  for (const n of range(7)) {
     if (n === 4) world.kill("shop");
-    await cluster.settle(call(nodes[0] as Node), 1_000);
-    await world.run(2_000);
+    await cluster.settle(Promise.all(nodes.map((node) => call(node))), 1_000);
+    await world.run(5_000);
   }
-  expect(heard.durable).toHaveLength(6);
+  expect(heard.durable).toHaveLength(7 * MANY);
 });
 
-it("names each child as the caller, whether it calls rarely or often", async () => {
+it.each([
+  ["the host", { host: { authorize: isNotSecond } }],
+  ["the host, with a cache", { host: { authorize: isNotSecond, authorizeCacheMs: 60_000 } }],
+  ["the root", { root: { authorize: isNotSecond } }],
+  ["the root, with a cache", { root: { authorize: isNotSecond, authorizeCacheMs: 60_000 } }],
+])("a child that the rule of %s rejects gets no access through its sibling's route", async (_, options) => {
+  const { cluster, world, nodes, call, heard } = await siteWith(2, options);
+  const [first, second] = nodes as [Node, Node];
+  for (const _ of range(4)) {
+    await cluster.settle(call(first));
+    await world.run(1_000);
+  }
+  await expect(cluster.settle(call(second))).rejects.toThrow(/does not let shop\.site\.c1/);
+  expect(new Set(heard.durable)).toEqual(new Set([first.path]));
+});
+
+it("a child needs no route of its own, also for a kind with the longest name", async () => {
+  const { cluster, world, nodes, host } = await siteWith(2);
+  const kind = actorKind("k".repeat(32), createMachine({}));
+  await cluster.settle(actors(host).host([kind], { state: cluster.state }));
+  for (const n of range(4)) {
+    if (n === 3) world.kill("shop");
+    await cluster.settle(
+      actors(nodes[0] as Node)
+        .of(kind)
+        .send("x", { type: "note" }, CREATE),
+      1_000,
+    );
+    await world.run(1_000);
+  }
+  expect(runtimeOf(nodes[0] as Node).direct).toBeNull();
+});
+
+it("names each child as the caller, through the tree and on the direct route", async () => {
   const callers = new Set<string | null>();
   const authorize = ({ caller, name }: PassingCall): boolean => {
     if (name === "ft.actor.bill.send") callers.add(caller);
@@ -80,7 +119,9 @@ it("names each child as the caller, whether it calls rarely or often", async () 
   const [rare, frequent] = nodes as [Node, Node];
   await cluster.settle(call(rare));
   for (const _ of range(40)) await cluster.settle(call(frequent));
-  expect([...callers]).toEqual([rare.path, frequent.path]);
+  await cluster.settle(call(nodes[2] as Node));
+  // The rule is also asked about the ticket of the children's parent.
+  expect([...callers].toSorted()).toEqual(["shop.site", "shop.site.c0", "shop.site.c1", "shop.site.c2"]);
 });
 
 it("leads a new child to a host that has moved since the shared listing", async () => {

@@ -7,8 +7,7 @@
  * AR4. After a timeout, an attempt ends as soon as its shard has another owner, however long it may take otherwise.
  * AR5. So does an attempt at a replica that has died. Either the caller or the root may be the first to know that.
  * AR6. A child with a proxy (`tree/node/machine/family.ts`) gets its listings from the proxy's router, and the proxy makes
- *      its calls in its name. A child calls by itself if it calls often or is one of few, because a direct route then
- *      costs little, and outlasts the root.
+ *      its calls in its name. If the proxy may not share its direct route, the child calls by itself, to get its own.
  */
 import { type HostEntry, ownersOf } from "../../../../machines/actors/hosts.js";
 import { placeShards } from "../../../../machines/actors/placement.js";
@@ -19,7 +18,6 @@ import { sleep } from "../../../base/async/sleep.js";
 import { propertyOf, textOf, toError } from "../../../base/mishaps.js";
 import { actorOperation, type KindListing } from "../../directory/protocol.js";
 import { type DeathEvidence, deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
-import { familySizeOf } from "../../../tree/node/machine/family.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Shard } from "../../shard/shard.js";
@@ -88,12 +86,6 @@ const LOOKUP_GAP_MS = 100;
 /** How often an attempt that follows a timeout checks whether its shard has moved, in milliseconds. */
 const MOVE_CHECK_MS = 250;
 
-/** A child calls often if it makes more than so many calls within so many milliseconds (AR6). */
-const RARE_CALLS_MAX = 20;
-const RARE_PERIOD_MS = 10_000;
-/** Up to so many children of one proxy are few (AR6). */
-const FEW_CHILDREN_MAX = 10;
-
 const NO_OPTIONS: AttemptOptions = {};
 
 export class Router {
@@ -121,7 +113,7 @@ export class Router {
   /** The root's latest answer that has hosts, and the request for the next one that a child has made. */
   #listing: KindListing | null = null;
   #sharedRequest: Promise<KindListing> | null = null;
-  #recent = { calls: 0, sinceMs: -Infinity, oftenUntilMs: -Infinity };
+  #callsItself = false;
 
   constructor(kind: string, runtime: NodeRuntime, ended: AbortSignal, proxy: RouterProxy | null = null) {
     this.#proxy = proxy;
@@ -254,10 +246,10 @@ export class Router {
       const [name, sent] = toEnvelope(operation, input);
       const command = actorOperation(this.kind, name);
       const via = proxy?.router.runtime;
+      // A router on the proxy itself sends for a child that may have ended.
+      if (via !== undefined && via !== this.runtime) this.#callsItself ||= via.caller.cannotShareRoute(path, command); // AR6
       const reply: Promise<Reply<Value>> =
-        proxy === null ||
-        via === undefined ||
-        (via !== this.runtime && (familySizeOf(via) <= FEW_CHILDREN_MAX || this.#callsOften()))
+        proxy === null || via === undefined || this.#callsItself
           ? inBackground(core, () => caller.call(path, command, sent, options))
           : inBackground(via.core, () => via.caller.callAs(proxy.caller, path, command, sent, options));
       if (holdMs === 0) this.#measure(reply);
@@ -265,14 +257,6 @@ export class Router {
     } catch (error) {
       return Promise.reject(toError(error));
     }
-  }
-
-  /** Counts a call (AR6). */
-  #callsOften(): boolean {
-    const nowMs = this.clock.now();
-    if (nowMs - this.#recent.sinceMs >= RARE_PERIOD_MS) this.#recent = { ...this.#recent, calls: 0, sinceMs: nowMs };
-    if (++this.#recent.calls > RARE_CALLS_MAX) this.#recent.oftenUntilMs = nowMs + RARE_PERIOD_MS;
-    return nowMs < this.#recent.oftenUntilMs;
   }
 
   get #slowestMs(): number {

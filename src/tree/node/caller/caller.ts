@@ -174,15 +174,20 @@ export class Caller implements DispatchPort {
     });
   }
 
-  /** Calls in the name of a descendant, and so through the tree: a direct route would give the call this node's name. */
+  /** Calls in the name of a descendant. That takes a direct route only with a shared ticket. */
   callAs<Output>(caller: string, path: string, name: string, input: unknown, options: CommandOptions): Promise<Output> {
     return new Promise((resolve: (value: Output) => void, reject) => {
       const id = this.#ids.next();
       const call = prepareCall(this.core, path, name, input, options, { caller, correlationId: id, hops: 0 });
       this.#requireStarted();
       const taker = new ValuePromise(this, resolve, reject, options.signal);
-      new Dispatch(this, call, this.#port.work.wayTo(path, name), id, taker).start(options.signal);
+      new Dispatch(this, call, this.#port.work.wayTo(path, name), id, taker).startShared(options.signal);
     });
+  }
+
+  /** Whether `callAs` is known to get no direct route, where the descendant itself may get one. */
+  cannotShareRoute(path: string, name: string): boolean {
+    return !this.core.takesDirectRoutes || this.direct?.routeTo(path)?.deniesSharing(name) === true;
   }
 
   #below(target: string): Destination {

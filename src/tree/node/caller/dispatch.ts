@@ -97,6 +97,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   route: RoutableCall["route"] = null;
   directCall: DirectCall | null = null;
   #mayGoDirect = false;
+  isShared = false;
 
   constructor(port: DispatchPort, content: PreparedCall, to: Destination, id: string, taker: DispatchTaker) {
     this.id = id;
@@ -143,6 +144,12 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   startRoutable(signal?: AbortSignal): void {
     this.#mayGoDirect = true;
     this.start(signal);
+  }
+
+  /** As `startRoutable`, for a call in the name of a descendant. */
+  startShared(signal?: AbortSignal): void {
+    this.isShared = true;
+    this.startRoutable(signal);
   }
 
   /** As `start`, when the caller itself hands the call to its link. */
@@ -269,7 +276,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   get kind(): string {
     const { name, urgent, idempotent, origin } = this.content;
     const chain = hopsOf(this) === 0 ? "" : `${hopsOf(this)} ${origin?.correlationId}`;
-    return `${name} ${urgent} ${idempotent} ${this.#hasPoolKey} ${this.#mayGoDirect} ${chain}`;
+    return `${name} ${urgent} ${idempotent} ${this.#hasPoolKey} ${this.#mayGoDirect} ${this.isShared} ${chain}`;
   }
 
   /** A key leads to its own member, a nested call has its own credit, and a known id needs no room. */

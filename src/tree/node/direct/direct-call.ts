@@ -22,6 +22,8 @@ import type { RouteTickets } from "./route-tickets.js";
 export interface RoutableCall extends OutgoingCall {
   /** How it was sent last: directly, or through the tree for a reason. Null where no direct route is known. */
   route: "direct" | FallbackReason | null;
+  /** It is made in the name of a descendant, and so needs a shared ticket. */
+  readonly isShared: boolean;
   /** Set while the route has the call; cancel it there. */
   directCall: DirectCall | null;
   /** Called before an outcome that reports this loss as a crash. */

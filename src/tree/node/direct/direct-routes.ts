@@ -1,10 +1,17 @@
 /** All that one node has for direct routes, as a caller and as a member. A node that meets no direct group never makes it. */
-import { TICKET_REQUEST, type TicketGrant } from "../../protocol/direct.js";
+import {
+  isShareable,
+  SHARED_HEADER,
+  sharedTicketName,
+  TICKET_REQUEST,
+  type TicketGrant,
+} from "../../protocol/direct.js";
 import { isAmongClients } from "../../protocol/client-path.js";
 import { lastToken, parentPath, rootOf } from "../../protocol/path.js";
 import { SELF_ID } from "../../protocol/subjects.js";
 import type { NodeCore } from "../core/core.js";
 import type { Executor, Invocation } from "../handlers/executor.js";
+import { isFromAbove } from "../routing/authorization.js";
 import type { Destination } from "../routing/way.js";
 import type { RoutableCall } from "./direct-call.js";
 import { MemberSessions, type MemberSessionsPort } from "./member-sessions.js";
@@ -70,11 +77,16 @@ export class DirectRoutes implements RoutePort {
   grant({ origin, meta }: Invocation): TicketGrant | null {
     const { directOffers, boot, epoch } = this.core;
     const caller = origin?.caller ?? null;
-    const offer = directOffers?.get(requestedOperation(meta));
+    const operation = requestedOperation(meta);
+    const offer = directOffers?.get(operation);
     if (caller === null || offer === undefined) return null;
     const { issuer } = (this.#own ??= this.#newGroupOfOne());
     const list = { issuer: issuer.id, epoch, counter: 0, members: [{ id: SELF_ID, boot, direct: true }] };
-    return { ...issuer.issue(caller, meta, offer.ticketMs), list, published: false, spare: null };
+    const group = { list, published: false, spare: null };
+    // No rule on the way was asked about a caller above us, but its descendants may be subject to one (DA3).
+    const isShared = meta?.[SHARED_HEADER] !== undefined && isShareable(operation) && !isFromAbove(this.core, caller);
+    if (!isShared) return { ...issuer.issue(caller, meta, offer.ticketMs), ...group };
+    return { ...issuer.issue(caller, meta, offer.ticketMs, sharedTicketName(operation)), ...group, shared: true };
   }
 
   connectionChanged(connected: boolean): void {

@@ -2,13 +2,15 @@
  * One caller's direct session, at the member.
  *
  * DS1. A handler starts only for a call with a valid ticket, which the member's own `authorize` allows too.
- * DS2. The caller is the one that the subject names, whatever the message says.
+ * DS2. The caller is the one that the subject names, whatever the message says. With a shared ticket, the message may name
+ *      one of its descendants instead.
  * DS3. Every call is answered once, and STATUS.leaving follows the last answer of a call that started. The repeat of an
  *      answer that reports the end of a late handler does not count as one.
  * DS4. Credit is the number of answered calls plus a fixed window, so that other callers' load never starves a session.
  */
 import { idWithin } from "../../calls/call-ids.js";
 import { type Call, type CallSink, type Outcome, refused } from "../../calls/call.js";
+import { isShareable, sharedTicketName } from "../../protocol/direct.js";
 import type { CommandRun, Frame, Message, Ticket, UnknownMessage } from "../../protocol/messages.js";
 import { rememberLatest } from "../../../base/remember-latest.js";
 import { Channel, type ChannelPort } from "../../session/channel.js";
@@ -175,11 +177,13 @@ export class MemberSession implements ChannelPort {
 
   #run(message: CommandRun): void {
     this.#received++;
-    const { caller } = this.connection;
     const { executor } = this.#port;
+    const descendant = this.#descendantOf(message);
+    const caller = descendant ?? this.connection.caller;
+    const ticketName = descendant === null ? message.name : sharedTicketName(message.name);
     // A call that was too large to send has no name, and the executor says so.
-    const denial = message.name === "" ? null : this.#denialOf(message.name); // DS1
-    const id = idWithin(caller, message.commandId);
+    const denial = message.name === "" ? null : this.#denialOf(caller, message.name, ticketName); // DS1
+    const id = idWithin(this.connection.caller, message.commandId);
     if (denial !== null) return this.answer(message.commandId, denial, id);
     const call = toCall(message, caller);
     const sink = new DirectSink(this, message.commandId);
@@ -189,10 +193,16 @@ export class MemberSession implements ChannelPort {
     else sink.settle(refusal, id);
   }
 
-  #denialOf(name: string): Outcome | null {
+  /** The descendant in whose name the caller calls; null if it calls in its own (DS2). */
+  #descendantOf({ name, origin }: CommandRun): string | null {
+    const named = origin?.caller ?? null;
+    if (named === null || !named.startsWith(`${this.connection.caller}.`)) return null;
+    return isShareable(name) && this.#tickets.has(sharedTicketName(name)) ? named : null;
+  }
+
+  #denialOf(caller: string, name: string, ticketName: string): Outcome | null {
     const core = this.#core;
-    const { caller } = this.connection;
-    const ticket = this.#tickets.get(name);
+    const ticket = this.#tickets.get(ticketName);
     if (ticket === undefined || isExpired(ticket, this.heardAtMs)) {
       return refused(
         "UNAVAILABLE",

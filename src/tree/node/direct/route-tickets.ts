@@ -7,7 +7,14 @@
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import type { CallContent } from "../../calls/call-entry.js";
 import type { Outcome } from "../../calls/call.js";
-import { isTicketGrant, OPERATION_HEADER, TICKET_REQUEST, type TicketGrant } from "../../protocol/direct.js";
+import {
+  isTicketGrant,
+  OPERATION_HEADER,
+  SHARED_HEADER,
+  sharedTicketName,
+  TICKET_REQUEST,
+  type TicketGrant,
+} from "../../protocol/direct.js";
 import type { Ticket } from "../../protocol/messages.js";
 import { decodeOrNull, UNDEFINED_PAYLOAD } from "../../protocol/payload.js";
 import { NEVER_MS, randomId } from "../../../base/time/clock.js";
@@ -36,7 +43,12 @@ export class RouteTickets {
   obstacle: FallbackReason = "noTicket";
   /** What the node said that rejected the last request; empty if none did. */
   denial = "";
+  /** Whether a request has ever been denied. */
+  wasDenied = false;
+  /** The name on its tickets. */
   readonly name: string;
+  readonly #operation: string;
+  readonly #isShared: boolean;
   readonly #port: RouteTicketsPort;
   /** The newest first, then the last of the issuer before: members that have not met the new issuer take only that. */
   #held: readonly { readonly ticket: Ticket; readonly issuer: string; readonly validUntilMs: number }[] = [];
@@ -46,8 +58,10 @@ export class RouteTickets {
   #failures = 0;
   #isAsking = false;
 
-  constructor(port: RouteTicketsPort, name: string) {
-    this.name = name;
+  constructor(port: RouteTicketsPort, operation: string, { isShared }: { readonly isShared: boolean }) {
+    this.name = isShared ? sharedTicketName(operation) : operation;
+    this.#operation = operation;
+    this.#isShared = isShared;
     this.#port = port;
     this.usedAtMs = port.core.now();
   }
@@ -105,7 +119,7 @@ export class RouteTickets {
       deadlineAtMs: nowMs + REQUEST_TIMEOUT_MS,
       idempotent: false,
       minSyncVersion: 0,
-      meta: { [OPERATION_HEADER]: this.name },
+      meta: { [OPERATION_HEADER]: this.#operation, ...(this.#isShared && { [SHARED_HEADER]: "1" }) },
       origin: null,
       // It must get through when the tree is overloaded by the very calls that it would take off it.
       urgent: true,
@@ -119,7 +133,7 @@ export class RouteTickets {
     this.#isAsking = false;
     if (this.#port.core.isOver) return;
     const grant = status === "completed" ? decodeOrNull(outcome.output) : null;
-    if (isTicketGrant(grant)) this.#take(grant);
+    if (isTicketGrant(grant) && (grant.shared === true) === this.#isShared) this.#take(grant);
     else if (status === "completed" || code === "FORBIDDEN" || code === "UNKNOWN_COMMAND") this.#denied(outcome); // DK2
     else this.#retryLater();
     this.#port.wakeAt(this.#dueAtMs);
@@ -140,6 +154,7 @@ export class RouteTickets {
 
   #denied({ handlerCode, message }: Outcome): void {
     this.#held = [];
+    this.wasDenied = true;
     this.#dueAtMs = this.#port.core.now() + RETRY_AFTER_DENIAL_MS;
     this.obstacle = handlerCode === "oldRelease" || handlerCode === "authorizeNotCached" ? handlerCode : "noTicket";
     this.denial = message;

@@ -5,7 +5,7 @@
  * DR2. Calls use the tree until a first session has opened, so missing permissions at the server delay none.
  * DR3. A route that is not used ends by itself, with its sessions, subscriptions and timers.
  */
-import { isMemberList, isReservedName, type TicketGrant } from "../../protocol/direct.js";
+import { isMemberList, isReservedName, sharedTicketName, type TicketGrant } from "../../protocol/direct.js";
 import { decodeOrNull } from "../../protocol/payload.js";
 import { membersSubject } from "../../protocol/subjects.js";
 import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
@@ -64,9 +64,14 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
     );
   }
 
+  /** Whether the tree has denied a shared ticket for this operation. */
+  deniesSharing(operation: string): boolean {
+    return this.#operations.get(sharedTicketName(operation))?.wasDenied === true;
+  }
+
   /** Takes a call. Returns false if its caller is to send it through the tree. */
   submit(call: RoutableCall): boolean {
-    const { name } = call.content;
+    const name = ticketNameOf(call);
     const tickets = this.#operations.get(name);
     if (tickets === undefined && isReservedName(name)) return false;
     const pinned = pinnedReason(call);
@@ -81,11 +86,11 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
 
   /** An answer through the tree has offered a direct route for this call's operation. */
   offered(call: RoutableCall): void {
-    const { name } = call.content;
+    const name = ticketNameOf(call);
     call.route ??= pinnedReason(call) ?? "noTicket";
     if (pinnedReason(call) !== null) return;
     if (!this.#operations.has(name) && this.#operations.size < OPERATIONS_MAX) {
-      this.#operations.set(name, new RouteTickets(this, name));
+      this.#operations.set(name, new RouteTickets(this, call.content.name, call));
     }
     this.#operations.get(name)?.offered(this.core.now());
   }
@@ -106,7 +111,8 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
     if (this.#logged.has(reason)) return;
     this.#logged.add(reason);
     const { name } = call.content;
-    logFallback(this.core, { target: this.#group, name, reason }, this.#operations.get(name)?.denial ?? "");
+    const denial = this.#operations.get(ticketNameOf(call))?.denial ?? "";
+    logFallback(this.core, { target: this.#group, name, reason }, denial);
   }
 
   connectionChanged(connected: boolean): void {
@@ -176,6 +182,10 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
       if (!tickets.isOf(this.members.issuer)) tickets.renewSoon(this.core.now());
     }
   }
+}
+
+function ticketNameOf({ isShared, content: { name } }: RoutableCall): string {
+  return isShared ? sharedTicketName(name) : name;
 }
 
 /** Only the pool deduplicates across members, and only the tree knows the versions of its documents. */

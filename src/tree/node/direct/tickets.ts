@@ -41,11 +41,12 @@ export class TicketIssuer {
     caller: string,
     meta: Meta | null,
     ticketMs: number,
+    name = requestedOperation(meta),
   ): Pick<TicketGrant, "expiresAtMs" | "signature" | "lifetimeMs"> {
     const allowedMs = Number(meta?.[LIFETIME_HEADER]);
     const lifetimeMs = Math.floor(allowedMs >= 1 ? Math.min(allowedMs, ticketMs) : ticketMs);
     const expiresAtMs = Math.max(0, Math.floor(this.#core.now())) + lifetimeMs;
-    const signature = sign(this.key, this.#group, caller, requestedOperation(meta), expiresAtMs);
+    const signature = sign(this.key, this.#group, caller, name, expiresAtMs);
     return { expiresAtMs, signature, lifetimeMs };
   }
 }

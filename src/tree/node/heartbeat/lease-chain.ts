@@ -4,13 +4,13 @@
  *
  * A node's _chain_ is the node and its ancestors in this thread. The _head_ is the highest of them.
  *
- * LC1. A node starts a handler only while its head's lease is valid, and none once the head was fenced.
- * LC2. A root or an autonomous node is always a head, and holds up no descendant.
- * LC3. No other process takes a replica's path, so calls between the nodes of its subtree need no lease of the replica.
- * LC4. A node stays in its chain when its session ends, because it may still have old calls.
- * LC5. A supervised child in another thread or process cannot ask the head, so its supervisor holds back the commands
+ * LSC1. A node starts a handler only while its head's lease is valid, and none once the head was fenced.
+ * LSC2. A root or an autonomous node is always a head, and holds up no descendant.
+ * LSC3. No other process takes a replica's path, so calls between the nodes of its subtree need no lease of the replica.
+ * LSC4. A node stays in its chain when its session ends, because it may still have old calls.
+ * LSC5. A supervised child in another thread or process cannot ask the head, so its supervisor holds back the commands
  *      that it relays to that child.
- * LC6. A head that pauses without its parent holds the descendants that have that policy too, and all after a stall.
+ * LSC6. A head that pauses without its parent holds the descendants that have that policy too, and all after a stall.
  */
 import type { Clock } from "../../../base/time/clock.js";
 import type { Call } from "../../calls/call.js";
@@ -34,7 +34,7 @@ export class LeaseChain {
   #parent: LeaseChain | null = null;
   /** The children that hold handlers back, or whose descendants do. */
   #waiting: Set<LeaseChain> | null = null;
-  /** The commands that wait to be relayed, in their order (LC5). */
+  /** The commands that wait to be relayed, in their order (LSC5). */
   #relays: Set<() => void> | null = null;
   /** The node has ended, and another process has or may have its path. */
   #isRevoked = false;
@@ -43,7 +43,7 @@ export class LeaseChain {
     this.#port = port;
   }
 
-  /** Whether some calls may start while earlier ones wait for the head's lease (LC3). */
+  /** Whether some calls may start while earlier ones wait for the head's lease (LSC3). */
   get allowsOvertaking(): boolean {
     if (this.#parent === null || this.#parent.#waiting === null) return false;
     return this.#head().#port.core.options.supervision.isOfReplica;
@@ -57,10 +57,10 @@ export class LeaseChain {
     running.set(boot, this);
   }
 
-  /** Call it when the parent with this boot id has opened a session (LC4). */
+  /** Call it when the parent with this boot id has opened a session (LSC4). */
   follow(parentBoot: string): void {
     const { core } = this.#port;
-    const parent = core.isAutonomous ? undefined : runningByClock.get(core.options.clock)?.get(parentBoot); // LC2
+    const parent = core.isAutonomous ? undefined : runningByClock.get(core.options.clock)?.get(parentBoot); // LSC2
     this.#stopWaiting();
     this.#parent = parent !== undefined && parent.#port.core.path === core.parentPath ? parent : null;
   }
@@ -72,7 +72,7 @@ export class LeaseChain {
     return false;
   }
 
-  /** Whether a command of the parent may be relayed to this child now (LC5). */
+  /** Whether a command of the parent may be relayed to this child now (LSC5). */
   permitsRelay(call: Call, child: { readonly id: string; readonly boot: string }): boolean {
     const { core, owned } = this.#port;
     if (!owned.has(child.id) || this.#headPermits(call, core.now())) return true;
@@ -98,7 +98,7 @@ export class LeaseChain {
     if (waiting !== null) for (const child of waiting) child.resume();
   }
 
-  /** Call it before a fenced node ends its calls: its descendants start nothing from now on (LC1). */
+  /** Call it before a fenced node ends its calls: its descendants start nothing from now on (LSC1). */
   revoke(): void {
     this.#isRevoked = true;
   }
@@ -125,16 +125,16 @@ export class LeaseChain {
 
   #isValidForDescendant(nowMs: number, pauses: boolean): boolean {
     const { core, lease, pulse } = this.#port;
-    if (core.options.autonomous || lease.isOfRoot) return true; // LC2
-    if (this.#isRevoked) return false; // LC1
+    if (core.options.autonomous || lease.isOfRoot) return true; // LSC2
+    if (this.#isRevoked) return false; // LSC1
     if (core.isOver || lease.isValid(pulse.latenessMs(nowMs))) return true;
-    return !pauses && !lease.hasStalled; // LC6
+    return !pauses && !lease.hasStalled; // LSC6
   }
 
   #exempts(caller: string | null): boolean {
     const { options, path } = this.#port.core;
     if (this.#isRevoked || !options.supervision.isOfReplica || caller === null) return false;
-    return caller === path || caller.startsWith(`${path}.`); // LC3
+    return caller === path || caller.startsWith(`${path}.`); // LSC3
   }
 
   /** Each ancestor passes the news on, because any of them may become the head. */

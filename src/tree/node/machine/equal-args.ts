@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 
-const DEPTH_MAX = 8;
+const ARGS_DEPTH_MAX = 8;
 
 /**
  * Functions count by identity, or `byCode`, which accepts the new copies that an inline callback makes at each step.
@@ -47,14 +47,14 @@ interface Difference {
 export function differences(one: unknown, other: unknown, field = "args", depth = 0): readonly Difference[] {
   if (areEqual(one, other)) return [];
   const [ones, others] = [partsOf(one), partsOf(other)];
-  if (ones === null || others === null || depth === DEPTH_MAX) return [{ field, values: [one, other] }];
+  if (ones === null || others === null || depth === ARGS_DEPTH_MAX) return [{ field, values: [one, other] }];
   const keys = [...new Set([...ones.keys(), ...others.keys()])];
   return keys.flatMap((key) => differences(ones.get(key), others.get(key), `${field}.${String(key)}`, depth + 1));
 }
 
 function isPlainCopy(one: unknown, other: unknown, depth = 0): boolean {
   if (Object.is(one, other)) return true;
-  if (depth === DEPTH_MAX) return false;
+  if (depth === ARGS_DEPTH_MAX) return false;
   if (Array.isArray(one) && Array.isArray(other))
     return one.length === other.length && one.every((item, at) => isPlainCopy(item, other[at], depth + 1));
   if (!isPlain(one) || !isPlain(other)) return false;

@@ -5,10 +5,16 @@ import { gateOf, hostOf } from "../../statechart/host.js";
 import { portOf } from "../../statechart/port.js";
 import type { Node } from "../node.js";
 import { copyOfEvent } from "./event-copy.js";
-import type { MachineHost } from "./host.js";
+import type { MachineProbe } from "./machine-probes.js";
+
+/** The part of a `MachineHost` that takes its machine's events for others. */
+interface SendingHost {
+  readonly probe: MachineProbe | undefined;
+  post(path: string, event: AnyEventObject): void;
+}
 
 /** By actor system. It has only the systems of nodes' own machines. */
-export const machineHostsOfSystems = new WeakMap<object, MachineHost>();
+export const machineHostsOfSystems = new WeakMap<object, SendingHost>();
 
 /** Returns the node that runs a sending machine. @throws WrongStateError */
 export function senderHost(action: string, system: object): Node {

@@ -3,6 +3,8 @@
  *
  * DA1. `authorize` is asked about the operation that the ticket is for, never about the request itself.
  * DA2. No ticket is issued past a node that could not ask its rule, or whose rule must see every call.
+ * DA3. No shared ticket is issued past a rule, which may judge the caller's descendants differently. So a node whose rule
+ *      allows a ticket passes on no `SHARED_HEADER`, in any release. The exception is a rule that sees each direct call.
  */
 import { NOTHING_TOLD, type Outcome, refused, uncompleted } from "../../calls/call.js";
 import { LIFETIME_HEADER, OPERATION_HEADER, type RouteRefusal } from "../../protocol/direct.js";
@@ -44,7 +46,7 @@ export function checkTicketRequest(
   if (authorizeCacheMs === null && !seesEveryCall) return { refusal: refuseUncached(core, about) }; // DA2
   const refusal = refusalBy(core, { caller, path, name }); // DA1
   if (refusal !== null) return { refusal };
-  return { meta: authorizeCacheMs === null ? meta : withLifetime(meta, authorizeCacheMs) };
+  return { meta: authorizeCacheMs === null ? meta : withLifetime(meta, authorizeCacheMs) }; // DA3
 }
 
 function withLifetime(meta: Meta, lifetimeMs: number): Meta {

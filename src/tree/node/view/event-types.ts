@@ -7,10 +7,9 @@
 import { propertyOf } from "../../../base/mishaps.js";
 import { redactSecrets } from "../../../base/secrets.js";
 import { sendableText } from "../../protocol/fields.js";
-import { MACHINE_SEND, ONE_WAY } from "../../protocol/machine-events.js";
+import { isReservedType, MACHINE_SEND, ONE_WAY } from "../../protocol/machine-events.js";
 import type { Message } from "../../protocol/messages.js";
 import { decodeOrNull } from "../../protocol/payload.js";
-import { isReservedType } from "../../statechart/view.js";
 
 const TYPE_LENGTH_MAX = 100;
 

@@ -89,8 +89,8 @@ export const LIVE_MUTATIONS: readonly Mutation[] = [
     "repeats",
     "a follower applies each broadcast twice",
     PEER_FEEDS,
-    "return local.deliver(item);",
-    "local.deliver(item);\nreturn local.deliver(item);",
+    "return void local.deliver(item);",
+    "local.deliver(item);\nreturn void local.deliver(item);",
   ),
   known(
     "room-reach",
