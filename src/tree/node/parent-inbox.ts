@@ -94,6 +94,7 @@ export class ParentInbox implements UplinkPort {
   lost(): void {
     const { coordinator, core, uplink } = this.#port;
     coordinator.send({ type: "uplink.lost" });
+    this.#port.lease.reconsider();
     const { onOrphaned, shutdownTimeoutMs } = core.options;
     if (onOrphaned !== "stop" || uplink?.channel !== null) return;
     const orphaned = { reason: "orphaned", why: "orphaned", timeoutMs: shutdownTimeoutMs, isTree: true } as const;

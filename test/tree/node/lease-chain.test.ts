@@ -167,14 +167,29 @@ test.each([
   expect(writes).toEqual(["old:1"]);
 });
 
-test("every child waits if its process has stalled while it paused", async () => {
-  const { world, old, writes, set, freeze } = await shopWith(withWriter({ onOrphaned: "pause" }));
+test.each([1_000, 15_000])("calls within a process go on after a stall %i ms into an outage", async (afterMs) => {
+  const { world, old, writes, set } = await shopWith(withWriter());
   world.kill("shop");
-  await world.run(15_000);
-  await freeze(() => {}, { isReplaced: false });
-  set(1, WRITER, old);
+  await world.run(afterMs);
+  world.host("old").pause();
   await world.run(5_000);
-  expect(writes).toEqual([]);
+  world.host("old").resume();
+  set(1, WRITER, old);
+  await world.run(15_000);
+  expect(writes).toEqual(["old:1"]);
+});
+
+test("an old call from outside still waits once the parent has fallen silent", async () => {
+  const { world, old, writes, set } = await shopWith(withWriter());
+  world.host("old").pause();
+  set(1);
+  await world.run(5_000);
+  world.kill("shop");
+  world.host("old").resume();
+  await world.run(15_000);
+  set(2, WRITER, old);
+  await world.run(1_000);
+  expect(writes).toEqual(["old:2"]);
 });
 
 test.each([

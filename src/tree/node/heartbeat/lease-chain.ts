@@ -10,7 +10,8 @@
  * LSC4. A node stays in its chain when its session ends, because it may still have old calls.
  * LSC5. A supervised child in another thread or process cannot ask the head, so its supervisor holds back the commands
  *      that it relays to that child.
- * LSC6. A head that pauses without its parent holds the descendants that have that policy too, and all after a stall.
+ * LSC6. While a head has no parent, calls between the nodes of its subtree go on, also after a stall. They wait only if
+ *      both the head and the called node have the policy `pause`.
  */
 import type { Clock } from "../../../base/time/clock.js";
 import type { Call } from "../../calls/call.js";
@@ -43,10 +44,11 @@ export class LeaseChain {
     this.#port = port;
   }
 
-  /** Whether some calls may start while earlier ones wait for the head's lease (LSC3). */
+  /** Whether some calls may start while earlier ones wait for the head's lease (LSC3, LSC6). */
   get allowsOvertaking(): boolean {
     if (this.#parent === null || this.#parent.#waiting === null) return false;
-    return this.#head().#port.core.options.supervision.isOfReplica;
+    const { core, lease } = this.#head().#port;
+    return core.options.supervision.isOfReplica || lease.isOrphaned;
   }
 
   /** Lets the node's children in this thread find it. */
@@ -118,23 +120,21 @@ export class LeaseChain {
 
   #headPermits({ origin }: Call, nowMs: number): boolean {
     const head = this.#head();
-    const pauses = this.#port.core.options.onOrphaned === "pause";
-    if (head.#isValidForDescendant(nowMs, pauses)) return true;
-    return head.#exempts(origin === null ? this.#port.core.commander : origin.caller);
+    if (head.#isValidForDescendants(nowMs)) return true;
+    if (head.#isRevoked) return false;
+    const { core, lease } = head.#port;
+    const pauses = core.options.onOrphaned === "pause" && this.#port.core.options.onOrphaned === "pause";
+    if (!pauses && !lease.isUnconfirmed) return true; // LSC6
+    const caller = origin === null ? this.#port.core.commander : origin.caller;
+    const isFromSubtree = caller === core.path || caller?.startsWith(`${core.path}.`) === true;
+    return isFromSubtree && (core.options.supervision.isOfReplica || (lease.isOrphaned && !pauses)); // LSC3, LSC6
   }
 
-  #isValidForDescendant(nowMs: number, pauses: boolean): boolean {
+  #isValidForDescendants(nowMs: number): boolean {
     const { core, lease, pulse } = this.#port;
     if (core.options.autonomous || lease.isOfRoot) return true; // LSC2
     if (this.#isRevoked) return false; // LSC1
-    if (core.isOver || lease.isValid(pulse.latenessMs(nowMs))) return true;
-    return !pauses && !lease.hasStalled; // LSC6
-  }
-
-  #exempts(caller: string | null): boolean {
-    const { options, path } = this.#port.core;
-    if (this.#isRevoked || !options.supervision.isOfReplica || caller === null) return false;
-    return caller === path || caller.startsWith(`${path}.`); // LSC3
+    return core.isOver || lease.isValid(pulse.latenessMs(nowMs));
   }
 
   /** Each ancestor passes the news on, because any of them may become the head. */

@@ -42,9 +42,8 @@ export class Lease {
     return this.#confirmingSeq > 0;
   }
 
-  /** Like `isUnconfirmed`, but also if there was no session to ask in. */
-  get hasStalled(): boolean {
-    return this.isUnconfirmed || this.#hasStoodStill;
+  get isOrphaned(): boolean {
+    return this.#port.uplink?.isOpen === false;
   }
 
   /** Whether a handler may start now; if not, work is resumed once one may. `latenessMs` says how late our own beat is. */
