@@ -1,10 +1,19 @@
 /** Handlers that compute. The tests count event-loop iterations, and measure no time. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { expect, onTestFinished, test } from "vitest";
-import { type AnyActorRef, type AnyEventObject, assign, createMachine, fromCallback, fromPromise } from "xstate";
+import {
+  type AnyActorRef,
+  type AnyEventObject,
+  assign,
+  createMachine,
+  fromCallback,
+  fromPromise,
+  raise,
+  sendParent,
+} from "xstate";
 import { z } from "zod";
-import { actorKind, liveKind, startApp } from "../../src/app.js";
-import { createNode, memoryTransport, nodeChildren, nodeDocument, sendToNode } from "../../src/index.js";
+import { actorKind, type LiveHandle, liveKind, startApp } from "../../src/app.js";
+import { createNode, machineAt, memoryTransport, nodeChildren, nodeDocument, sendToNode } from "../../src/index.js";
 
 type Step = { event: AnyEventObject; self: AnyActorRef };
 
@@ -247,4 +256,92 @@ test("a broadcast yields between members, and reaches all of them before the nex
   await Promise.all(["one", "two"].map((text) => members.room("lobby").broadcast({ type: "say", text })));
   expect(got).toEqual(["one", "two"].flatMap((text) => IDS.map(() => text)));
   expect(await done).toBeLessThanOrEqual(2);
+});
+
+test.each([
+  ["without", {}],
+  ["with", { events: z.looseObject({ type: z.string() }) }],
+])("a batch that outlasts its sender arrives whole, and before its end, %s a schema", async (_, machineOptions) => {
+  const { compute, done } = computations(30);
+  const got: string[] = [];
+  const rows = Array.from({ length: 30 }, () => sendParent({ type: "row" }));
+  let noteEnd: () => void;
+  const ended = new Promise<void>((resolve) => (noteEnd = resolve));
+  const noteRow = (): void => void (got.push("row") === 1 && setImmediate(() => void node.terminateChild("job")));
+  const noteNews = ({ event }: Step): void => void (event["status"] === "down" && (got.push("down"), noteEnd()));
+  const on = { row: { actions: [noteRow, compute] }, "node.child": { actions: noteNews } };
+  const machine = createMachine({ invoke: { src: nodeChildren }, on });
+  const children = [{ id: "job", machine: createMachine({ after: { 50: { actions: rows } } }) }];
+  const node = await startedNode({ machine, machineOptions, children });
+  await Promise.race([done.then(() => ended), ended]);
+  expect(got).toEqual([...rows.map(() => "row"), "down"]);
+});
+
+test("a stop waits for a batch whose sender has given up", async () => {
+  const { compute } = computations();
+  let count = 0;
+  let noteFirst: () => void;
+  const first = new Promise<void>((resolve) => (noteFirst = resolve));
+  const ledger = createMachine({ on: { sale: { actions: [() => (count++, noteFirst()), compute] } } });
+  const sales = Array.from({ length: 30 }, () => sendToNode("shop.ledger", { type: "sale" }));
+  const till = createMachine({ after: { 50: { actions: sales } } });
+  const node = await startedNode({
+    children: [
+      { id: "ledger", machine: ledger },
+      { id: "till", machine: till },
+    ],
+  });
+  await first;
+  await node.stop();
+  expect(count).toBe(30);
+});
+
+test("cheap timers do not wait for one slow call each", async () => {
+  const { compute } = computations();
+  let [calls, fired] = [0, 0];
+  const tick = raise({ type: "tick" }, { delay: 1 });
+  const on = { arm: { actions: Array.from({ length: 100 }, () => tick) }, tick: { actions: () => void fired++ } };
+  const render = (): object => (fired < 100 ? (calls++, compute()) : {});
+  const node = await startedNode({ machine: createMachine({ on }), commands: { render } });
+  await machineAt(node, "shop").send({ type: "arm" });
+  await Promise.all(Array.from({ length: 100 }, () => node.call("shop", "render")));
+  expect(calls).toBeLessThan(50);
+});
+
+test("an event does not overtake a timer that has yielded", async () => {
+  const { compute } = computations();
+  let bids = 0;
+  const bidOnAll = (): void =>
+    void setImmediate(() => lots.forEach((lot) => void lot.send({ type: "bid" }).catch(() => {})));
+  const open = {
+    on: {
+      arm: { actions: raise({ type: "close" }, { delay: 0 }) },
+      close: "closed",
+      bid: { actions: () => void bids++ },
+    },
+  };
+  const states = { open, closed: { entry: [bidOnAll, compute] } };
+  const kind = liveKind("lot", createMachine({ initial: "open", states }));
+  await using app = await startApp(APP);
+  const lots: LiveHandle[] = await Promise.all(IDS.map((id) => app.live.of(kind).start(id)));
+  await Promise.all(lots.map((lot) => lot.send({ type: "arm" })));
+  await Promise.all(IDS.map((id) => app.live.of(kind).until(id, "closed")));
+  expect(bids).toBe(0);
+});
+
+test("neither an event nor a stop overtakes a broadcast that has yielded", async () => {
+  const { compute } = computations();
+  const got: string[] = [];
+  let noteFirst: () => void;
+  const first = new Promise<void>((resolve) => (noteFirst = resolve));
+  const note = ({ event }: Step): void => (got.push(event["text"]), noteFirst());
+  const kind = liveKind("member", createMachine({ on: { say: { actions: [note, compute] } } }));
+  const app = await startApp(APP);
+  const members = await Promise.all(IDS.map((id) => app.live.of(kind).start(id)));
+  await Promise.all(members.map((member) => member.join("lobby")));
+  const broadcast = app.live.of(kind).room("lobby").broadcast({ type: "say", text: "all" });
+  await first;
+  await members.at(-1)?.send({ type: "say", text: "one" });
+  await Promise.all([app.stop(), broadcast]);
+  expect(got).toEqual(["all", "all", "one", "all", "all", "all", "all"]);
 });

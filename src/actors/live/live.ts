@@ -152,6 +152,10 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     return new Handle(this, actor);
   }
 
+  catchUp(actor: LiveActor): void {
+    this.rooms?.local.catchUp(actor);
+  }
+
   ended(actor: LiveActor): void {
     memoryOf(this.core).addActorBytes(-ACTOR_BYTES);
     this.#actors.delete(actor);

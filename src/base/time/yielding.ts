@@ -3,6 +3,7 @@
  * `mustYield` right before a handler starts. If it says so, start the handler from `afterYield`, or after `yielded`.
  *
  * YL1. Handlers of one kind resume in their order. The kinds take turns, so a queue of tasks does not keep calls out.
+ *      A turn is a span of time, so that cheap handlers do not starve beside slow ones.
  * YL2. Only the process's own clock yields. Under any other, the machine's speed must not change the order of events.
  */
 import { LinkedSet } from "../linked-map.js";
@@ -14,6 +15,7 @@ type HandlerKind = "call" | "task" | "step" | "event" | "action" | "promise";
 
 /** For how long handlers keep starting in one event-loop iteration. */
 const BUDGET_MS = 50;
+const TURN_MS = 10;
 
 /** No set is empty. */
 const waiting = new Map<HandlerKind, LinkedSet<() => void>>();
@@ -25,6 +27,11 @@ let isResuming = false;
 export function mustYield(clock: Clock, nowMs?: number): boolean {
   if (clock !== realClock) return false; // YL2
   return isSpent(nowMs ?? clock.now()) || (waiting.size > 0 && !isResuming);
+}
+
+/** As `mustYield`, for the next part of a handler that has started. It does not stand back for those that wait. */
+export function mustPause(clock: Clock): boolean {
+  return clock === realClock && isSpent(clock.now()); // YL2
 }
 
 /** Calls back when a handler may start. Call it only after `mustYield` has returned true. */
@@ -64,14 +71,17 @@ async function resumeWaiting(): Promise<void> {
   // The frames of this iteration are sent first.
   await Promise.resolve();
   for (const [kind, queue] of waiting) {
-    if (isSpent(realClock.now())) return;
-    const resume = queue.first as () => void;
-    queue.delete(resume);
-    waiting.delete(kind);
-    if (queue.size > 0) waiting.set(kind, queue); // YL1
-    run(resume);
-    // A handler that awaits `yielded` runs now.
-    await Promise.resolve();
+    const untilMs = realClock.now() + TURN_MS;
+    do {
+      if (isSpent(realClock.now())) return;
+      const resume = queue.first as () => void;
+      queue.delete(resume);
+      waiting.delete(kind);
+      if (queue.size > 0) waiting.set(kind, queue); // YL1
+      run(resume);
+      // A handler that awaits `yielded` runs now.
+      await Promise.resolve();
+    } while (queue.size > 0 && realClock.now() < untilMs);
   }
 }
 

@@ -58,9 +58,9 @@ export class FailingStarts {
   }
 
   recovery(tree: TestTree, machines: RunMachines): RunStep {
+    const isWaiting = (path: string): boolean =>
+      stateOf(machines, path) !== "running" && stateOf(machines, path) !== undefined;
     const take = async (): Promise<void> => {
-      const isWaiting = (path: string): boolean =>
-        stateOf(machines, path) !== "running" && stateOf(machines, path) !== undefined;
       const isBack = (): boolean => {
         tree.releaseStarts();
         return ![...this.blocked].some(isWaiting) && machines.areSynchronized;

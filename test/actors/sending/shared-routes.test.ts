@@ -81,7 +81,7 @@ it.each([
   ["the host, with a cache", { host: { authorize: isNotSecond, authorizeCacheMs: 60_000 } }],
   ["the root", { root: { authorize: isNotSecond } }],
   ["the root, with a cache", { root: { authorize: isNotSecond, authorizeCacheMs: 60_000 } }],
-])("a child that the rule of %s rejects gets no access through its sibling's route", async (_, options) => {
+])("a child that the rule of %s rejects gets no access through its sibling's route", async (_rule, options) => {
   const { cluster, world, nodes, call, heard } = await siteWith(2, options);
   const [first, second] = nodes as [Node, Node];
   for (const _ of range(4)) {
@@ -121,7 +121,7 @@ it("names each child as the caller, through the tree and on the direct route", a
   for (const _ of range(40)) await cluster.settle(call(frequent));
   await cluster.settle(call(nodes[2] as Node));
   // The rule is also asked about the ticket of the children's parent.
-  expect([...callers].toSorted()).toEqual(["shop.site", "shop.site.c0", "shop.site.c1", "shop.site.c2"]);
+  expect(callers).toEqual(new Set(["shop.site", "shop.site.c0", "shop.site.c1", "shop.site.c2"]));
 });
 
 it("leads a new child to a host that has moved since the shared listing", async () => {

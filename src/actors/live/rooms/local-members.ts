@@ -1,19 +1,24 @@
 /** The rooms that this replica's own actors are in, and the delivery of broadcasts and gaps to them. */
 import { textOf, toError } from "../../../base/mishaps.js";
-import { afterYield, mustYield } from "../../../base/time/yielding.js";
+import { afterYield, mustPause } from "../../../base/time/yielding.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import type { LiveActor } from "../live-actor.js";
 import { addressOf } from "../messages.js";
 import { BroadcastEvent } from "./broadcast-event.js";
 import type { Broadcast, Membership } from "./feed-items.js";
 
-/** Beyond this, deliveries no longer yield, so that slow members hold up the feeds instead of filling the memory. */
+/** Beyond these, deliveries no longer yield, so that slow members hold up the feeds instead of filling the memory. */
 const DELIVERIES_MAX = 1_000;
+const UNSERVED_MAX = 200_000;
 
+/** A broadcast or a gap that has yielded. */
 interface Delivery {
-  /** Each step serves one member. */
-  readonly steps: Iterator<void>;
-  onDone?: () => void;
+  /** The members at its beginning that have not got it yet. */
+  readonly unserved: Set<LiveActor>;
+  /** One iterator of that set, because a new one would pass all deleted entries again. */
+  readonly order: Iterator<LiveActor>;
+  readonly serve: (actor: LiveActor) => void;
+  readonly onDone: () => void;
 }
 
 export class LocalMembers {
@@ -22,6 +27,7 @@ export class LocalMembers {
   readonly #byActor = new Map<LiveActor, Set<string>>();
   /** Oldest first. */
   readonly #deliveries: Delivery[] = [];
+  #unservedCount = 0;
   #isYielding = false;
 
   constructor(core: NodeCore) {
@@ -54,47 +60,13 @@ export class LocalMembers {
     return true;
   }
 
-  /** Returns a promise if slow members have made it yield. Later broadcasts and gaps then wait behind this one. */
-  deliver(broadcast: Broadcast, ofSender?: BroadcastEvent): Promise<void> | undefined {
-    return this.#add(this.#broadcast(broadcast, ofSender));
-  }
-
-  /** Tells every member that it may have missed broadcasts of this replica. */
-  reportGap(replica: string): void {
-    if (this.#byRoom.size > 0) void this.#add(this.#gap(replica));
-  }
-
-  #add(steps: Iterator<void>): Promise<void> | undefined {
-    const delivery: Delivery = { steps };
-    this.#deliveries.push(delivery);
-    if (!this.#isYielding || this.#deliveries.length > DELIVERIES_MAX) this.#serve();
-    return this.#deliveries.length === 0 ? undefined : new Promise((resolve) => (delivery.onDone = resolve));
-  }
-
-  /** Serves at least one member. */
-  #serve(): void {
-    const deliveries = this.#deliveries;
-    const { clock } = this.#core.options;
-    for (let isFirst = true; deliveries.length > 0; isFirst = false) {
-      if (mustYield(clock) && !isFirst && deliveries.length <= DELIVERIES_MAX) return this.#serveLater();
-      // A generator that throws is done at its next step.
-      if (deliveries[0]?.steps.next().done === true) deliveries.shift()?.onDone?.();
-    }
-  }
-
-  #serveLater(): void {
-    if (this.#isYielding) return;
-    this.#isYielding = true;
-    afterYield("event", () => {
-      this.#isYielding = false;
-      this.#serve();
-    });
-  }
-
-  /** A member whose schema rejects the event gets a gap instead. The sender may have a newer schema, or none. */
-  *#broadcast({ room, event, except }: Broadcast, ofSender?: BroadcastEvent): Iterator<void> {
+  /**
+   * A member whose schema rejects the event gets a gap instead. The sender may have a newer schema, or none. Returns a
+   * promise if slow members have made it yield. Later broadcasts and gaps then wait behind this one.
+   */
+  deliver({ room, event, except }: Broadcast, ofSender?: BroadcastEvent): Promise<void> | undefined {
     const members = this.#byRoom.get(room);
-    if (members === undefined) return;
+    if (members === undefined) return undefined;
     const { kind, id: name } = addressOf(room);
     const shared = ofSender ?? new BroadcastEvent(event, this.#core.options.clock);
     let isLogged = false;
@@ -104,19 +76,73 @@ export class LocalMembers {
       logLostBroadcast(this.#core, kind, error);
       this.#countGap(kind);
     };
-    for (const actor of members.keys()) {
-      if (actor.id !== except) yield actor.receiveBroadcast(name, shared.validatedFor(actor.definition), onRejected);
-    }
+    return this.#serveAll(members.keys(), (actor) => {
+      if (actor.id !== except) actor.receiveBroadcast(name, shared.validatedFor(actor.definition), onRejected);
+    });
   }
 
-  *#gap(replica: string): Iterator<void> {
+  /** Tells every member that it may have missed broadcasts of this replica. */
+  reportGap(replica: string): void {
     const { log, path } = this.#core;
+    if (this.#byRoom.size === 0) return;
     log.warn({ event: "live.roomGap", path, replica }, `broadcasts of ${replica} may be lost, so members get room.gap`);
     for (const [room, members] of this.#byRoom) {
       const { kind, id: name } = addressOf(room);
       this.#countGap(kind);
-      for (const actor of members.keys()) yield actor.receiveGap(name);
+      void this.#serveAll(members.keys(), (actor) => actor.receiveGap(name));
     }
+  }
+
+  /** Serves a member out of turn, so that neither an event nor its end overtakes a broadcast. */
+  catchUp(actor: LiveActor): void {
+    if (this.#deliveries.length > 0) for (const delivery of this.#deliveries.slice()) this.#serveOne(delivery, actor);
+  }
+
+  #serveAll(members: IterableIterator<LiveActor>, serve: Delivery["serve"]): Promise<void> | undefined {
+    if (this.#deliveries.length > 0) return this.#postpone(new Set(members), serve);
+    for (const actor of members) {
+      if (mustPause(this.#core.options.clock)) return this.#postpone(new Set([actor, ...members]), serve);
+      serve(actor);
+    }
+    return undefined;
+  }
+
+  #postpone(unserved: Set<LiveActor>, serve: Delivery["serve"]): Promise<void> {
+    const done = new Promise<void>((onDone) =>
+      this.#deliveries.push({ unserved, order: unserved.values(), serve, onDone }),
+    );
+    this.#unservedCount += unserved.size;
+    while (this.#deliveries.length > DELIVERIES_MAX || this.#unservedCount > UNSERVED_MAX) this.#serveNext();
+    this.#serveLater();
+    return done;
+  }
+
+  #serveLater(): void {
+    if (this.#isYielding || this.#deliveries.length === 0) return;
+    this.#isYielding = true;
+    afterYield("event", () => {
+      this.#isYielding = false;
+      try {
+        do this.#serveNext();
+        while (this.#deliveries.length > 0 && !mustPause(this.#core.options.clock));
+      } finally {
+        this.#serveLater();
+      }
+    });
+  }
+
+  #serveNext(): void {
+    const [delivery] = this.#deliveries;
+    if (delivery === undefined) return;
+    const next = delivery.order.next();
+    if (next.done === true) this.#deliveries.shift()?.onDone();
+    else this.#serveOne(delivery, next.value);
+  }
+
+  #serveOne({ unserved, serve }: Delivery, actor: LiveActor): void {
+    if (!unserved.delete(actor)) return;
+    this.#unservedCount--;
+    if (actor.end === null) serve(actor);
   }
 
   #countGap(kind: string): void {

@@ -114,6 +114,14 @@ export class ChildRuns {
     return () => this.#answered(run);
   }
 
+  /** Counts one more open call of the run that has one, until the returned function is called. */
+  hold(id: string): (() => void) | undefined {
+    const run = this.#unanswered.get(id) ?? this.#present.get(id);
+    if (run === undefined) return undefined;
+    run.openCalls++;
+    return () => this.#answered(run);
+  }
+
   #answered(run: ChildRun): void {
     run.openCalls--;
     if (run.openCalls > 0 || this.#unanswered.get(run.id) !== run) return;

@@ -61,6 +61,7 @@ export class ChildNews implements ChildRunsPort {
   /** What a new invocation begins with, by id. */
   readonly #current = new Map<string, ChildEvent>();
   readonly #failedStarts: FailedStarts;
+  readonly #runs: ChildRuns;
 
   /** A child that the machine has taken off its list `isUnlisted`, and needs no `leaving`. */
   constructor(runtime: NodeRuntime, isUnlisted: (id: string) => boolean) {
@@ -73,7 +74,7 @@ export class ChildNews implements ChildRunsPort {
       const event = this.#failedStarts.decided(decision);
       if (event !== null) this.#add({ run: null, event });
     });
-    const runs = new ChildRuns(this);
+    const runs = (this.#runs = new ChildRuns(this));
     runtime.followChildren(runs);
     for (const link of runtime.children.all()) {
       for (const each of link.pool?.memberLinks ?? [link]) runs.review(each as ChildLink);
@@ -120,9 +121,9 @@ export class ChildNews implements ChildRunsPort {
     if (event !== undefined && isEnd(event)) this.#current.delete(id);
   }
 
-  /** Whether the machine invokes `nodeChildren`, and the node at this path is below its own. */
-  follows(path: string): boolean {
-    return this.#invocations.size > 0 && Boolean(pathBelow(this.path, path));
+  /** Keeps back the end of the run at this path, whose call is open (CHN2). Returns the function that releases it. */
+  holdEndOf(path: string): (() => void) | undefined {
+    return this.#runs.hold(pathBelow(this.path, path) ?? "");
   }
 
   /** Call it before the machine gets an event from the node at this path (CHN2). */

@@ -1,7 +1,7 @@
 /** The receiving side of `sendToNode` and `sendParent`: gives a machine the events of one call, one after the other. */
 import { textOf } from "../../../base/mishaps.js";
 import type { Clock } from "../../../base/time/clock.js";
-import { mustYield, yielded } from "../../../base/time/yielding.js";
+import { mustPause, yielded } from "../../../base/time/yielding.js";
 import type { OneWayAnswer } from "../../protocol/machine-events.js";
 
 const REASON_LENGTH_MAX = 200;
@@ -10,7 +10,7 @@ export interface EventReceiver {
   readonly clock: Clock;
   isRunning(): boolean;
   /** Processes an event. Returns a promise only if the event is validated first. @throws why it was rejected */
-  take(event: unknown): unknown;
+  take(event: unknown, index: number): unknown;
 }
 
 type Answer = OneWayAnswer | undefined;
@@ -27,13 +27,13 @@ export function takeEvents(
     // An event that crashes the machine must not cost the events behind it.
     if (!receiver.isRunning()) return { rejected, takenCount: index };
     // Slow events must not add up to a stall, for which a supervisor would kill the process.
-    if (index > from && mustYield(receiver.clock))
+    if (index > from && mustPause(receiver.clock))
       return yielded("event").then(() => takeEvents(receiver, events, index, rejected));
     try {
-      const taking = receiver.take(events[index]);
+      const taking = receiver.take(events[index], index);
       if (!(taking instanceof Promise)) continue;
       const taken = taking.catch((error: unknown) => rejected.push(rejectionOf(index, error)));
-      const inTurn = taken.then(() => (mustYield(receiver.clock) ? yielded("event") : undefined));
+      const inTurn = taken.then(() => (mustPause(receiver.clock) ? yielded("event") : undefined));
       return inTurn.then(() => takeEvents(receiver, events, index + 1, rejected));
     } catch (error) {
       rejected.push(rejectionOf(index, error));
