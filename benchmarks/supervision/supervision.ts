@@ -20,6 +20,7 @@ const FLAT: Goal = { of: "ratio", is: "<=", limit: 1.5, against: variantOf(OURS,
 export const supervision: Bench = {
   name: "supervision",
   question: "What does a child cost among 10,000 and 100,000 under one supervisor, beside Erlang/OTP and XState?",
+  parts: ["children", "list"],
   runs: 1,
   warmUps: 0,
   long: { runs: 3 },
@@ -47,7 +48,10 @@ function variantOf(system: string, children: number): string {
   return `${system}, ${children.toLocaleString("en")} children`;
 }
 
-async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+async function stage({ operations, peers, part }: BenchOptions, measure: Measure): Promise<void> {
+  const listed = operations ?? FEW;
+  const list = { variant: variantOf("one list", listed), measure: () => measureIn("list-process.ts", listed) };
+  if (part === "list") return void (await measure([list]));
   const sizes = operations === null ? [FEW, MANY] : [operations];
   const machines = Math.min(operations ?? MACHINES, MACHINES);
   const subjectsOf = (system: string, measureAt: (children: number) => Promise<readonly Reading[]>): Subject[] =>
@@ -56,10 +60,7 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
   await measure([
     ...subjectsOf(OURS, (children) => measureIn("tree-process.ts", children)),
     { variant: variantOf("machine nodes", machines), measure: () => measureIn("machine-process.ts", machines) },
-    {
-      variant: variantOf("one list", operations ?? FEW),
-      measure: () => measureIn("list-process.ts", operations ?? FEW),
-    },
+    ...(part === undefined ? [list] : []),
     { variant: SMALL_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600, rounds }) },
     { variant: LARGE_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600_000, rounds }) },
     ...subjectsOf("XState", (children) => measureIn("xstate-process.ts", children)),
