@@ -52,7 +52,8 @@ export function differences(one: unknown, other: unknown, field = "args", depth 
   return keys.flatMap((key) => differences(ones.get(key), others.get(key), `${field}.${String(key)}`, depth + 1));
 }
 
-function isPlainCopy(one: unknown, other: unknown, depth = 0): boolean {
+/** Whether both are equal as plain data, in which everything else counts by identity. */
+export function isPlainCopy(one: unknown, other: unknown, depth = 0): boolean {
   if (Object.is(one, other)) return true;
   if (depth === ARGS_DEPTH_MAX) return false;
   if (Array.isArray(one) && Array.isArray(other))

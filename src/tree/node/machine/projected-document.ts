@@ -65,8 +65,11 @@ export class ProjectedDocument {
     const errors: unknown[] = [];
     let isChanged = before === null;
     this.#documentOf = documentOf;
-    for (const { id } of this.#runtime.children.all()) {
+    for (const link of this.#runtime.children.all()) {
+      const { id } = link;
       const known = before?.get(id);
+      // A long list has thousands of children that have yet to start.
+      if (known === undefined && link.isAwaited && !link.isOpen) continue;
       const latest = this.#tryMake(id, known, errors) ?? known ?? null;
       isChanged ||= known !== undefined && latest?.digest !== known?.digest;
       given.set(id, latest);
