@@ -49,7 +49,7 @@ export const TREES: Topic = {
         ofMachineNodes("Its heap after 120 events", "heap after 120 events"),
         ofMachineNodes("An event from its parent's machine", "sendToNode to each"),
         [
-          "Longest block of the event loop while 10,000 listed children start, which takes 12 s",
+          "Longest block of the event loop while 10,000 listed children start, which takes 18 s",
           "one list, 10,000 children, longest block",
         ],
       ],
