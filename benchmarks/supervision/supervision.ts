@@ -51,7 +51,7 @@ function variantOf(system: string, children: number): string {
 async function stage({ operations, peers, part }: BenchOptions, measure: Measure): Promise<void> {
   const listed = operations ?? FEW;
   const list = { variant: variantOf("one list", listed), measure: () => measureIn("list-process.ts", listed) };
-  if (part === "list") return void (await measure([list]));
+  if (part === "list") return await measure([list]);
   const sizes = operations === null ? [FEW, MANY] : [operations];
   const machines = Math.min(operations ?? MACHINES, MACHINES);
   const subjectsOf = (system: string, measureAt: (children: number) => Promise<readonly Reading[]>): Subject[] =>
