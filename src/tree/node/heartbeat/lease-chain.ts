@@ -15,6 +15,7 @@
  */
 import type { Clock } from "../../../base/time/clock.js";
 import type { Call } from "../../calls/call.js";
+import { pathBelow } from "../../protocol/path.js";
 import type { NodeCore } from "../core/core.js";
 import type { Lease } from "./lease.js";
 
@@ -126,7 +127,7 @@ export class LeaseChain {
     const pauses = core.options.onOrphaned === "pause" && this.#port.core.options.onOrphaned === "pause";
     if (!pauses && !lease.isUnconfirmed) return true; // LSC6
     const caller = origin === null ? this.#port.core.commander : origin.caller;
-    const isFromSubtree = caller === core.path || caller?.startsWith(`${core.path}.`) === true;
+    const isFromSubtree = caller !== null && pathBelow(core.path, caller) !== null;
     return isFromSubtree && (core.options.supervision.isOfReplica || (lease.isOrphaned && !pauses)); // LSC3, LSC6
   }
 
