@@ -26,6 +26,17 @@ export function localIntervalMs({ maxMs }: HeartbeatOptions): number {
   return LOCAL_FACTOR * maxMs;
 }
 
+/** Heartbeats that are at least this far apart may be replaced by fewer signs of life. It is the default of `maxMs`. */
+export const SLOW_BEAT_MS = 2_000;
+/** A watcher believes a doubtful end notice after 5 s, unless a sign of life contradicts it. */
+export const SIGN_INTERVAL_MS = 4_000;
+
+/** The interval of the signs of life that a local session gives to watchers. A tree with faster detection keeps its rate. */
+export function signIntervalMs({ maxMs }: HeartbeatOptions, deadMs: number): number {
+  if (maxMs < SLOW_BEAT_MS || deadMs < 2 * SIGN_INTERVAL_MS) return maxMs;
+  return Math.max(maxMs, SIGN_INTERVAL_MS);
+}
+
 /** When to beat next: up to a tenth earlier than promised, so that siblings spread out and none is late by jitter. */
 export function jitteredMs(intervalMs: number, random: number): number {
   return Math.round(intervalMs * (1 - JITTER * random));

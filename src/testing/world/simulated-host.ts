@@ -6,6 +6,7 @@ import { Outbox } from "../../tree/transport/outbox.js";
 import { patternsOf } from "../../tree/transport/subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "../../tree/transport/transport.js";
 import type { SimulatedClock } from "./simulated-clock.js";
+import { markAsOwn } from "../../tree/transport/own-transports.js";
 
 export interface HostOptions {
   readonly name: string;
@@ -61,6 +62,7 @@ export class SimulatedHost {
     this.random = options.random;
     this.clock = this.#clockView();
     this.transport = this.#newTransport();
+    markAsOwn(this.transport);
     silenceDefaultLog(this.clock);
   }
 

@@ -23,7 +23,9 @@ function connectionChanged(node: NodeParts, connected: boolean): void {
   if (connected) noteReconnection(core);
   else core.probeTransport();
   tell(node, connected);
-  core.troubled();
+  // A node with only local sessions has missed nothing, and would take minutes to lower its score again.
+  if (node.uplink?.isLocal !== true || !node.children.areLocal) core.troubled();
+  node.lease.connectionChanged();
   node.pulse.forgive(core.now());
   node.clients?.connectionChanged(connected);
   node.direct?.connectionChanged(connected);

@@ -5,6 +5,7 @@ import type { LinkState } from "../../../machines/node/link.js";
 import { REASON_DRAINING, REASON_LEAVING, STATES, type StatusReport } from "../protocol/messages.js";
 import type { ChildLink } from "./children/child-link.js";
 import { reasonsOf } from "./heartbeat/reporter.js";
+import type { LeaseChain } from "./heartbeat/lease-chain.js";
 
 export interface ChildView {
   readonly id: string;
@@ -19,8 +20,8 @@ export interface ChildView {
   /** What the child last said of itself; null before it said anything. */
   readonly status: ChildStatus | null;
   /**
-   * The age of `status` in milliseconds, or null before the first. A quiet child in the same thread reports only every 2
-   * minutes, and a busy child's answers replace its reports. `tree()` asks for fresh ones.
+   * The age of `status` in milliseconds, or null before the first. It is 0 for a child in the same thread that has nothing
+   * new to report. A busy child's answers replace its reports. `tree()` asks for fresh ones.
    */
   readonly ageMs: number | null;
   /** Commands sent to it or waiting for it. */
@@ -66,8 +67,9 @@ export interface NodeStatus {
   readonly dropped: Readonly<Record<string, number>>;
 }
 
-export function childView(link: ChildLink, nowMs: number): ChildView {
+export function childView(link: ChildLink, nowMs: number, chain: LeaseChain): ChildView {
   const { id, path, state, critical, listed, report, reportAtMs } = link;
+  const ageMs = chain.coreOf(link)?.isCalm === true ? 0 : nowMs - reportAtMs;
   return {
     id,
     path,
@@ -76,7 +78,7 @@ export function childView(link: ChildLink, nowMs: number): ChildView {
     listed,
     epoch: formatEpoch(link.epoch),
     status: report === null ? null : toStatus(report),
-    ageMs: report === null ? null : nowMs - reportAtMs,
+    ageMs: report === null ? null : ageMs,
     pending: link.pending + (link.pool?.size ?? 0),
     ...(link.reported !== undefined && { reported: link.reported }),
   };

@@ -10,6 +10,7 @@ import { isBytes } from "../../base/realms.js";
 import { ConnectionListeners } from "./connection-listeners.js";
 import { patternsOf, SubscriptionTable } from "./subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "./transport.js";
+import { markAsOwn } from "./own-transports.js";
 
 /** One end of a channel that carries structured clones in order. */
 export interface MessagePort {
@@ -101,6 +102,7 @@ export class PortTransport implements Transport {
     this.maxPayloadBytes = names.maxPayloadBytes;
     this.#connected = names.connected;
     this.#flow = new Flow(port);
+    markAsOwn(this);
     this.#unlisten = port.listen((message) => this.#receive(message));
     // It may have changed on the way here.
     this.#flow.control("connected?");

@@ -14,6 +14,7 @@ import { broadcastSubject, downSubject, sessionPrefixesBelow, upSubject } from "
 import { denialsOf, setDenials } from "./denials.js";
 import { nearPatternsOf, patternsOf, SubscriptionTable } from "./subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "./transport.js";
+import { isOwn, markAsOwn } from "./own-transports.js";
 
 /** A subject counts as published here for at least this long, in milliseconds. */
 const ECHO_MS = 5_000;
@@ -69,6 +70,7 @@ class SubtreeTransport implements Transport {
     if (outer.onRejection !== undefined) this.onRejection = outer.onRejection.bind(outer);
     if (outer.onNoListener !== undefined) this.onNoListener = outer.onNoListener.bind(outer);
     setDenials(this, denialsOf(outer));
+    if (isOwn(outer)) markAsOwn(this);
     this.#outer = outer;
     this.#clock = clock;
     this.#rotatedAtMs = clock.now();

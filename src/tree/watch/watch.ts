@@ -5,12 +5,13 @@
  * node in the watcher's own thread needs no such signs.
  */
 import type { Epoch } from "../../../machines/node/epoch.js";
+import { SIGN_INTERVAL_MS, SLOW_BEAT_MS } from "../../../machines/node/heartbeat-interval.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { decodeFrame } from "../protocol/codec.js";
 import { decodeEndNotice } from "../protocol/end-notice.js";
 import type { Message, UnknownMessage } from "../protocol/messages.js";
-import { assertPath } from "../protocol/path.js";
+import { assertPath, parentPath } from "../protocol/path.js";
 import { broadcastSubject, endSubject, upSubject } from "../protocol/subjects.js";
 import { runsLocally } from "../transport/local-paths.js";
 import { assertTransport, type MessageListener, type Subscription, type Transport } from "../transport/transport.js";
@@ -26,7 +27,8 @@ export interface WatchOptions {
    * After so long without any sign of life the node counts as ended, milliseconds: `noproc` if it was never heard,
    * `silent` if it was. To be longer than the node's `failureDetector.deadMs`, and than its `backoff.maxMs`, for which a
    * FAILED one says nothing. Time without a connection does not count, nor does the silence of a node that runs on the
-   * watcher's own `memoryTransport`. @default 40_000
+   * watcher's own `memoryTransport`. A child in its supervisor's thread is heard less often, and gets 2 s more.
+   * @default 40_000
    */
   readonly silenceMs?: number;
   /** Closes the watch. */
@@ -120,7 +122,7 @@ class Watch implements NodeWatch {
     });
     // Users who only iterate do not wait for it.
     this.ended.catch(() => {});
-    this.#add(options.path);
+    this.#add(options.path)?.allowSlack(firstSlackMs(options));
     this.#listen();
     if (options.signal !== null) this.#forgetSignal = onAbort(options.signal, this.#aborted);
     this.#lookLater();
@@ -176,6 +178,7 @@ class Watch implements NodeWatch {
     const { session, messages } = decoded.frame;
     node.heard(direction, session, this.#nowMs);
     for (const message of messages) {
+      if (message.kind === "ack.alive") node.allowSlack(message.slackMs);
       const epoch = epochIn(message);
       if (epoch.length > 0) node.epochHeard(epoch, this.#nowMs);
     }
@@ -276,6 +279,12 @@ class Watch implements NodeWatch {
   #excuse(ms: number): void {
     for (const node of this.#nodes.values()) node.excuse(this.#nowMs, ms);
   }
+}
+
+/** A `silenceMs` that is long enough for a node's heartbeats must also last until its first sign of life. */
+function firstSlackMs({ transport, path, silenceMs }: ResolvedWatchOptions): number {
+  const mayHaveRareSigns = transport.locals === undefined && parentPath(path) !== null && silenceMs >= SLOW_BEAT_MS;
+  return mayHaveRareSigns ? Math.max(0, SIGN_INTERVAL_MS + LOOK_MS - silenceMs) : 0;
 }
 
 const NO_EPOCH: Epoch = [];

@@ -51,6 +51,8 @@ export class WatchedNode {
   readonly #sinceMs: number;
   readonly #sessions: Readonly<Record<Direction, Map<string, HeardSession>>> = { up: new Map(), all: new Map() };
   #lastHeardMs: number;
+  /** How much longer than `silenceMs` the node may be silent. */
+  #slackMs = 0;
   #isHeard = false;
   #isOver = false;
   /** It is over because nothing was heard: its notice, if it comes after all, tells nothing new. */
@@ -86,10 +88,16 @@ export class WatchedNode {
     this.#lastHeardMs = nowMs;
     this.#isHeard = true;
     if (session === "") return;
+    if (direction === "up") this.#slackMs = 0;
     const record = this.#remember(direction, session, nowMs);
     const doubt = this.#doubt;
     if (doubt === null || nowMs <= doubt.atMs + IN_FLIGHT_MS) return;
     if (this.#contradicts(doubt, direction, session, record)) this.#doubt = null;
+  }
+
+  /** The node's next sign of life may come so much later than a heartbeat would. */
+  allowSlack(slackMs: number): void {
+    this.#slackMs = Math.min(slackMs, CONFIRM_MS);
   }
 
   /** A node runs at this path in the watcher's thread. It may be a successor, so this contradicts no notice. */
@@ -125,7 +133,7 @@ export class WatchedNode {
     if (this.#isOver) return null;
     const doubt = this.#doubt;
     if (doubt !== null && nowMs >= doubt.atMs + CONFIRM_MS) return this.#over(doubt.notice);
-    return nowMs - this.#lastHeardMs < silenceMs ? null : this.#silent();
+    return nowMs - this.#lastHeardMs < silenceMs + this.#slackMs ? null : this.#silent();
   }
 
   /** Our own silence, or the transport's, was not its. */

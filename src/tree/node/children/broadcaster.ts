@@ -15,7 +15,7 @@ import { allBelow } from "../../protocol/sequence.js";
 import { broadcastSubject } from "../../protocol/subjects.js";
 import { Acknowledger, type AcknowledgerPort } from "../../session/acknowledger.js";
 import type { Channel } from "../../session/channel.js";
-import { broadcastFrame } from "../../session/frame-letter.js";
+import { broadcastFrame, type FrameLetter } from "../../session/frame-letter.js";
 import { isTimed } from "../../session/lateness.js";
 import { isWide } from "../../session/wide.js";
 import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
@@ -24,6 +24,8 @@ import type { NodeCore, Outlet } from "../core/core.js";
 import type { ChildLink } from "./child-link.js";
 import { type BroadcastLog, Refill } from "./refill.js";
 import { RepeatHolds, type RepeatHoldsPort } from "./repeat-holds.js";
+import type { LocalSessions } from "../core/local-sessions.js";
+import type { SignTimer } from "../core/sign-timers.js";
 
 /** Broadcasts kept for refilling. */
 const LOG_MAX = 1_024;
@@ -47,6 +49,7 @@ export interface BroadcasterPort {
   readonly openCount: number;
   /** Those of them that run in other threads. */
   readonly distantCount: number;
+  readonly areLocal: boolean;
   open(): Iterable<ChildLink>;
 }
 
@@ -57,6 +60,8 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
   readonly holds: RepeatHolds = new RepeatHolds(this);
   readonly #core: NodeCore;
   readonly #outlet: Outlet;
+  #localOutlet: Outlet | null = null;
+  #signTimer: SignTimer | null = null;
   readonly #port: BroadcasterPort;
   #seq = 0;
   #bytes = 0;
@@ -155,7 +160,18 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
     if (link.broadcastAck < this.#seq) this.#refills.coverUntil(this.#core.now() + REFILL_MS);
   }
 
+  /** A node without a parent is heard only by its broadcasts. Call this before they may stay in its thread. */
+  beginSigns({ signTimers }: LocalSessions): void {
+    this.#signTimer = signTimers.add(this, this.#core.options.heartbeat.maxMs);
+  }
+
+  showLife(): void {
+    if (!this.#port.areLocal) return;
+    this.#core.publish(this.#outlet, broadcastFrame([{ kind: "heartbeat.ack", seq: 0 }], this.session, this.clock));
+  }
+
   close(): void {
+    this.#signTimer?.delete(this);
     this.#log = [];
     this.#refills.stop();
     this.#acknowledger?.close();
@@ -166,7 +182,18 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
     const own = this.#acknowledger === null ? [message] : this.#withAcks(message, this.#acknowledger);
     const messages = message.seq === 0 || isLeadingPart(message) ? own : this.#withSlack(own);
     this.#core.tap?.carried(this.#core.path, allBelow(this.#port.path), messages);
-    this.#core.publish(this.#outlet, broadcastFrame(messages, this.session, this.#core.options.clock), ttlMs);
+    this.#publishFrame(broadcastFrame(messages, this.session, this.#core.options.clock), ttlMs);
+  }
+
+  /** Children with local sessions get the frame within the thread, and the others through the server. */
+  #publishFrame(frame: FrameLetter, ttlMs: number): void {
+    const { localSessions, options } = this.#core;
+    if (localSessions !== null && this.openCount > this.distantCount) {
+      this.#localOutlet ??= localSessions.route(broadcastSubject(options.transport, this.#port.path));
+      this.#core.publish(this.#localOutlet, frame);
+      if (this.#port.areLocal) return;
+    }
+    this.#core.publish(this.#outlet, frame, ttlMs);
   }
 
   /** Acknowledgements first: a child that the message stops still needs them. */

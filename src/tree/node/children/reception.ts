@@ -9,6 +9,7 @@ import type { Handovers } from "./handovers.js";
 import type { Offer } from "./offer.js";
 import { Speakers } from "./expected-speakers.js";
 import type { Strangers } from "./strangers.js";
+import { neighboursOf } from "../parent/neighbours.js";
 
 export interface ReceptionHost {
   readonly core: NodeCore;
@@ -51,6 +52,7 @@ export class Reception {
   #receive(decoded: Decoded, id: string, link: ChildLink | undefined): void {
     if (decoded.kind === "malformed") return this.#host.core.drop(id, decoded.reason);
     const { frame } = decoded;
+    if (this.#isOwnSign(frame)) return;
     if (frame.session === "" && frame.messages.some(isRecorded)) this.#host.core.recordStart();
     this.#host.core.tap?.carried(`${this.#host.path}.${id}`, this.#host.core.path, frame.messages);
     if (frame.session === "") return this.#receiveSessionless(id, frame);
@@ -58,6 +60,12 @@ export class Reception {
     if (speaker === null) return this.#receiveStale(id, link, frame);
     speaker.noteHeard();
     speaker.channel?.receive(frame);
+  }
+
+  /** The sign of another process's child is answered like any frame of an unknown session (LOS3). */
+  #isOwnSign({ messages }: Frame): boolean {
+    const first = messages[0];
+    return first?.kind === "ack.alive" && first.connection === neighboursOf(this.#host.core).connection;
   }
 
   /** Whose session it is, if it is that of the path; an offered one becomes so by being used. */

@@ -35,19 +35,20 @@ export class Voice {
   }
 
   /** Asks one child to announce itself. */
-  callChild(id: string): void {
-    this.tell(id, this.#probeMessage());
+  callChild(id: string, { isLocal = false } = {}): void {
+    this.tell(id, this.#probeMessage(), { isLocal });
   }
 
   /** Tells a process that it was superseded. */
   fence(link: ChildLink, boot: string): void {
-    this.tell(link.id, { kind: "shutdown.fenced", seq: 0, boot, epoch: link.epoch });
+    const isLocal = this.#core.localSessions?.hasChild(boot) === true;
+    this.tell(link.id, { kind: "shutdown.fenced", seq: 0, boot, epoch: link.epoch }, { isLocal });
   }
 
   /** Tells one child something outside the present session. */
-  tell(id: string, message: DownMessage, { session = "", ack = 0 } = {}): void {
+  tell(id: string, message: DownMessage, { session = "", ack = 0, isLocal = false } = {}): void {
     const { transport } = this.#core.options;
-    const outlet = this.#core.outlet(downSubject(transport, `${this.#path}.${id}`));
+    const outlet = this.#core.sessionOutlet(downSubject(transport, `${this.#path}.${id}`), { isLocal });
     this.#core.tap?.carried(this.#core.path, `${this.#path}.${id}`, [message]);
     this.#core.publish(outlet, frameApart([message], session, ack));
   }

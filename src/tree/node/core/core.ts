@@ -25,6 +25,7 @@ import type { ChildListing } from "./child-listing.js";
 import { NodeEmitter } from "./events.js";
 import { KeepingLogger, type KeptEvent } from "./last-events.js";
 import type { ReplicaContext } from "./replica-context.js";
+import type { LocalSessions } from "./local-sessions.js";
 
 const NOTHING_DROPPED: ReadonlyMap<string, number> = new Map();
 
@@ -88,6 +89,8 @@ export class NodeCore {
   /** This process's claim to the path: new at every start. */
   readonly boot: string;
   readonly emitter: NodeEmitter;
+  /** Null before the start, and where the transport carries all sessions. */
+  localSessions: LocalSessions | null = null;
   lastEvents: readonly KeptEvent[] | null = null;
   /** Lifeguard's score of our own troubles, 0 to 7. */
   localHealth = 0;
@@ -223,6 +226,11 @@ export class NodeCore {
     return this.options.transport.route?.(subject) ?? subject;
   }
 
+  /** As `outlet`, for the frames of a session, which may be local. */
+  sessionOutlet(subject: string, { isLocal }: { readonly isLocal: boolean }): Outlet {
+    return isLocal && this.localSessions !== null ? this.localSessions.route(subject) : this.outlet(subject);
+  }
+
   /**
    * Publishes a frame; false when the transport carries none of its size by now. A transport that its owner closed under a
    * running node ends the node; it never throws into a timer.
@@ -324,6 +332,11 @@ export class NodeCore {
   /** Whether that process is this very thread, and no message between us leaves it. */
   isLocal(boot: string): boolean {
     return this.options.transport.locals?.has(boot) === true;
+  }
+
+  /** Whether the other node of a session within this thread still runs. */
+  runsHere(boot: string): boolean {
+    return this.localSessions?.has(boot) ?? this.isLocal(boot);
   }
 
   now(): number {

@@ -8,7 +8,7 @@ export function isOverdue(link: ChildLink, nowMs: number, core: NodeCore): boole
   const { detector } = link;
   if (detector === null) return false;
   if (link.state === "opening" && !link.hasReported) return true;
-  if (link.isLocal) return !core.isLocal(link.boot);
+  if (link.isLocal) return !core.runsHere(link.boot);
   return nowMs - detector.lastHeardMs >= overdueAfterMs(detector, core.options.failureDetector);
 }
 
@@ -16,7 +16,7 @@ export function isOverdue(link: ChildLink, nowMs: number, core: NodeCore): boole
 export function verdictOn(link: ChildLink, nowMs: number, core: NodeCore): Verdict {
   const { detector } = link;
   if (detector === null) return "alive";
-  if (link.isLocal) return core.isLocal(link.boot) ? "alive" : verdictOnGone(link);
+  if (link.isLocal) return core.runsHere(link.boot) ? "alive" : verdictOnGone(link);
   const health = Math.max(core.localHealth, link.report?.localHealth ?? 0);
   return judgeSilence(detector, nowMs, core.options.failureDetector, health);
 }

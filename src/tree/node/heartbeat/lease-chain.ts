@@ -12,6 +12,8 @@
  *      that it relays to that child.
  * LSC6. While a head has no parent, calls between the nodes of its subtree go on, also after a stall. They wait only if
  *      both the head and the called node have the policy `pause`.
+ * LSC7. Local sessions outlast an outage, in which the head may be replaced. Calls between the nodes of its subtree then
+ *      go on only if both the head and the called node have the policy `continue`.
  */
 import type { Clock } from "../../../base/time/clock.js";
 import type { Call } from "../../calls/call.js";
@@ -40,13 +42,16 @@ export class LeaseChain {
   #relays: Set<() => void> | null = null;
   /** The node has ended, and another process has or may have its path. */
   #isRevoked = false;
+  /** A call waits because of LSC7. */
+  #holdsForOutage = false;
 
   constructor(port: LeaseChainPort) {
     this.#port = port;
   }
 
-  /** Whether some calls may start while earlier ones wait for the head's lease (LSC3, LSC6). */
+  /** Whether some calls may start while earlier ones wait for the head's lease (LSC3, LSC6, LSC7). */
   get allowsOvertaking(): boolean {
+    if (this.#holdsForOutage) return true;
     if (this.#parent === null || this.#parent.#waiting === null) return false;
     const { core, lease } = this.#head().#port;
     return core.options.supervision.isOfReplica || lease.isOrphaned;
@@ -60,6 +65,13 @@ export class LeaseChain {
     running.set(boot, this);
   }
 
+  /** The core of a child whose session is within this thread. It knows what is not worth a report. */
+  coreOf(child: { readonly isLocal: boolean; readonly isOpen: boolean; readonly boot: string }): NodeCore | undefined {
+    if (!child.isLocal || !child.isOpen) return undefined;
+    const chain = runningByClock.get(this.#port.core.options.clock)?.get(child.boot);
+    return chain && chain.#port.core;
+  }
+
   /** Call it when the parent with this boot id has opened a session (LSC4). */
   follow(parentBoot: string): void {
     const { core } = this.#port;
@@ -70,7 +82,8 @@ export class LeaseChain {
 
   /** Whether the head lets this call start now. If not, work is resumed once that may have changed. */
   permits(call: Call, nowMs: number): boolean {
-    if (this.#parent === null || this.#headPermits(call, nowMs)) return true;
+    if (this.#waitsForServer(call)) this.#holdsForOutage = true;
+    else if (this.#parent === null || this.#headPermits(call, nowMs)) return true;
     this.#wait();
     return false;
   }
@@ -96,6 +109,7 @@ export class LeaseChain {
     const relays = this.#relays;
     this.#waiting = null;
     this.#relays = null;
+    this.#holdsForOutage = false;
     if (relays !== null) for (const relay of relays) relay();
     this.#port.work.resume();
     if (waiting !== null) for (const child of waiting) child.resume();
@@ -119,14 +133,30 @@ export class LeaseChain {
     return this.#parent === null ? this : this.#parent.#head();
   }
 
-  #headPermits({ origin }: Call, nowMs: number): boolean {
+  /** LSC7 */
+  #waitsForServer(call: Call): boolean {
+    const own = this.#port.core;
+    if (own.localSessions === null) return false;
+    const { core, lease } = this.#head().#port;
+    if (core.options.onOrphaned === "continue" && own.options.onOrphaned === "continue") return false;
+    if (core.takesOwnEpoch || core.options.supervision.isOfReplica || core.isOver) return false; // LSC2, LSC3
+    const caller = this.#callerOf(call);
+    if (caller === null || caller === own.path || pathBelow(core.path, caller) === null) return false;
+    return lease.checkCutOff();
+  }
+
+  #callerOf({ origin }: Call): string | null {
+    return origin === null ? this.#port.core.commander : origin.caller;
+  }
+
+  #headPermits(call: Call, nowMs: number): boolean {
     const head = this.#head();
     if (head.#isValidForDescendants(nowMs)) return true;
     if (head.#isRevoked) return false;
     const { core, lease } = head.#port;
     const pauses = core.options.onOrphaned === "pause" && this.#port.core.options.onOrphaned === "pause";
     if (!pauses && !lease.isUnconfirmed) return true; // LSC6
-    const caller = origin === null ? this.#port.core.commander : origin.caller;
+    const caller = this.#callerOf(call);
     const isFromSubtree = caller !== null && pathBelow(core.path, caller) !== null;
     return isFromSubtree && (core.options.supervision.isOfReplica || (lease.isOrphaned && !pauses)); // LSC3, LSC6
   }

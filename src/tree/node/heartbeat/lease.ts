@@ -27,6 +27,8 @@ export class Lease {
   #askedAtMs = NEVER_MS;
   /** While there was no session to ask in. */
   #hasStoodStill = false;
+  /** As `#confirmingSeq`, after an outage. Infinity until the parent is asked. */
+  #reconnectingSeq = 0;
 
   constructor(port: LeasePort) {
     this.#port = port;
@@ -52,6 +54,26 @@ export class Lease {
     return this.#confirmingSeq === 0 && !this.#isPaused();
   }
 
+  /**
+   * Whether the process is without its server, or its parent has not answered since. Asks the parent if that is needed, and
+   * resumes work at the answer.
+   */
+  checkCutOff(): boolean {
+    const { core, uplink, reporter } = this.#port;
+    if (!core.options.transport.connected) return true;
+    if (this.#reconnectingSeq === 0 || uplink?.isOpen !== true) return false;
+    if (this.#reconnectingSeq < Infinity) return true;
+    reporter.send({ sequenced: true });
+    this.#reconnectingSeq = uplink.channel?.sentSeq ?? 0;
+    this.#followAcks();
+    return true;
+  }
+
+  connectionChanged(): void {
+    this.#reconnectingSeq = Infinity;
+    this.reconsider();
+  }
+
   /** This process stood still for so long; it may have been replaced meanwhile. */
   noteStall(latenessMs: number): void {
     const { core, uplink } = this.#port;
@@ -68,16 +90,24 @@ export class Lease {
   /** The parent acknowledged something. */
   #acknowledged(): void {
     const acknowledged = this.#port.uplink?.channel?.acknowledgedSeq ?? 0;
-    if (acknowledged < this.#confirmingSeq) return;
-    this.#await(0);
+    const isReached = (seq: number): boolean => seq > 0 && acknowledged >= seq;
+    if (!isReached(this.#confirmingSeq) && !isReached(this.#reconnectingSeq)) return;
+    if (isReached(this.#confirmingSeq)) this.#confirmingSeq = 0;
+    if (isReached(this.#reconnectingSeq)) this.#reconnectingSeq = 0;
+    this.#followAcks();
     this.#port.leaseChain.resume();
   }
 
   /** The parent must acknowledge the message with this number first; 0 for none. */
   #await(confirmingSeq: number): void {
     this.#confirmingSeq = confirmingSeq;
+    this.#followAcks();
+  }
+
+  #followAcks(): void {
     const { uplink } = this.#port;
-    if (uplink !== null) uplink.onAcknowledged = confirmingSeq === 0 ? null : () => this.#acknowledged();
+    const isWaiting = this.#confirmingSeq > 0 || Number.isFinite(this.#reconnectingSeq) && this.#reconnectingSeq > 0;
+    if (uplink !== null) uplink.onAcknowledged = isWaiting ? () => this.#acknowledged() : null;
   }
 
   /** Something changed that `isValid` asks about. A session that ended does not answer whether we were replaced before. */
@@ -90,6 +120,7 @@ export class Lease {
     // A parent in our thread stood still with us: it could not replace us meanwhile.
     const isDoubtful = (this.#confirmingSeq > 0 || this.#hasStoodStill) && this.#port.uplink?.isLocal !== true;
     this.#hasStoodStill = false;
+    this.#reconnectingSeq = 0;
     this.#await(0);
     if (isDoubtful) this.#ask();
     // Also in doubt: descendants may have waited for the head of another chain.

@@ -52,7 +52,9 @@ export class SilenceJudge {
   /** A child in our thread is looked at rarely: it says so when it ends. */
   #usualMs(mustSeeProgress: boolean): number {
     const { heartbeat, localIntervalMs } = this.#core.options;
-    return this.#children.areLocal && !mustSeeProgress ? localIntervalMs : heartbeat.minMs;
+    // These looks are also how a root on a network notices its own short stalls.
+    const isNetworkRoot = this.#uplink === null && !this.#core.staysInThread;
+    return this.#children.areLocal && !mustSeeProgress && !isNetworkRoot ? localIntervalMs : heartbeat.minMs;
   }
 
   judge(nowMs: number): void {

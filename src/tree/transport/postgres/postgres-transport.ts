@@ -33,6 +33,7 @@ import { probeListen, withConnection } from "./listen-probe.js";
 import { NotifyLink } from "./notify-link.js";
 import type { Message, Packet } from "./packets.js";
 import { Peers } from "./peers.js";
+import { markAsOwn } from "../own-transports.js";
 
 export interface PostgresTransportOptions extends Address {
   /** The name of the tree. Transports with the same database, namespace and tree reach each other. */
@@ -129,6 +130,7 @@ export class PostgresTransport implements Transport {
     this.namespace = namespace;
     this.tree = tree;
     this.#connections = connections;
+    markAsOwn(this);
     this.#onError = onError;
     // A channel's name has at most 63 bytes.
     this.#sharedChannel = `ft_${createHash("sha256").update(`${namespace}.${tree}`).digest("hex").slice(0, 32)}`;

@@ -1,0 +1,73 @@
+/** What a child needs for local sessions with its supervisor: it listens within the thread, and publishes signs of life. */
+import { signIntervalMs } from "../../../../machines/node/heartbeat-interval.js";
+import { broadcastSubject, downSubject, upSubject } from "../../protocol/subjects.js";
+import { frameApart } from "../../session/frame-letter.js";
+import type { LetterListener, Subscription } from "../../transport/transport.js";
+import type { NodeCore } from "../core/core.js";
+import type { LocalSessions } from "../core/local-sessions.js";
+import type { Signer, SignTimer } from "../core/sign-timers.js";
+import { neighboursOf } from "./neighbours.js";
+
+/** The last sign waits through an outage for as long as the end notice does. */
+const LAST_SIGN_TTL_MS = 5_000;
+
+interface Listeners {
+  readonly direct: LetterListener;
+  readonly broadcast: LetterListener;
+}
+
+export class LocalUplink implements Signer {
+  readonly #core: NodeCore;
+  readonly #sessions: LocalSessions;
+  readonly #direct: Subscription;
+  readonly #broadcasts: Subscription;
+  #session = "";
+  /** Null unless a local session is open. */
+  #timer: SignTimer | null = null;
+
+  constructor(core: NodeCore, sessions: LocalSessions, { direct, broadcast }: Listeners) {
+    const { transport } = core.options;
+    this.#core = core;
+    this.#sessions = sessions;
+    this.#direct = sessions.listen(downSubject(transport, core.path), direct);
+    this.#broadcasts = sessions.listen(broadcastSubject(transport, core.parentPath ?? ""), broadcast);
+  }
+
+  get hasSupervisor(): boolean {
+    return this.#sessions.supervisorOf(this.#core.path) !== undefined;
+  }
+
+  get #intervalMs(): number {
+    const { heartbeat, failureDetector } = this.#core.options;
+    return signIntervalMs(heartbeat, failureDetector.deadMs);
+  }
+
+  /** A watcher tells a successor by its new session, so the first sign leaves at once. */
+  opened(session: string): void {
+    this.#session = session;
+    this.#timer = this.#sessions.signTimers.add(this, this.#intervalMs);
+    this.showLife();
+  }
+
+  /** A watcher doubts the end notice of a node that it has never heard, so a last sign precedes that. */
+  ended(): void {
+    if (this.#timer === null) return;
+    this.#timer.delete(this);
+    this.#timer = null;
+    this.showLife(LAST_SIGN_TTL_MS);
+  }
+
+  showLife(ttlMs = 0): void {
+    const core = this.#core;
+    const { transport, heartbeat } = core.options;
+    const { connection } = neighboursOf(core);
+    const slackMs = Math.ceil(this.#intervalMs - heartbeat.maxMs);
+    const frame = frameApart([{ kind: "ack.alive", seq: 0, connection, slackMs }], this.#session);
+    core.publish(upSubject(transport, core.path), frame, ttlMs);
+  }
+
+  close(): void {
+    this.#direct.unsubscribe();
+    this.#broadcasts.unsubscribe();
+  }
+}
