@@ -26,6 +26,7 @@ import { NodeEmitter } from "./events.js";
 import { KeepingLogger, type KeptEvent } from "./last-events.js";
 import type { ReplicaContext } from "./replica-context.js";
 import type { LocalSessions } from "./local-sessions.js";
+import type { HostedMachine } from "./hosted-machine.js";
 
 const NOTHING_DROPPED: ReadonlyMap<string, number> = new Map();
 
@@ -98,6 +99,8 @@ export class NodeCore {
   isOver = false;
   /** For calls that wait: a child with this id is ready, or the parent is there, whose id is empty. */
   onReady: ((id: string) => void) | null = null;
+  /** Null unless the node runs a user's machine. */
+  machine: HostedMachine | null = null;
   /** Null unless the node's machine lists children. */
   listing: ChildListing | null = null;
   /** Null unless the node is the member of a replica. */

@@ -1,6 +1,7 @@
 /** Declared handlers made ready for the executor: input validated, context added. */
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
 import { callable, record, knownKeys } from "../../../base/option-checks.js";
+import { MACHINE_SEND } from "../../protocol/machine-events.js";
 import type { Commands, Handler, ValidatedHandler } from "../options/commands.js";
 import type { Contract, ServedOperation, ServiceHandlers } from "../options/contract.js";
 import type { Operation } from "../options/operation.js";
@@ -9,6 +10,7 @@ import { contextOf } from "./call-context.js";
 import { type Handlers, InvalidInput, InvalidResult, type PreparedHandler } from "./executor.js";
 
 const prepared = new WeakMap<Commands, Handlers>();
+const preparedWithMachine = new WeakMap<Commands, Handlers>();
 
 /** By which handlers' inputs and results are checked. */
 const schemas = new WeakMap<PreparedHandler, Pick<Operation<never, unknown>, "input" | "output">>();
@@ -35,6 +37,19 @@ function jsonSchemaOf(schema: StandardSchemaV1 | null, side: "input" | "output")
 export function handlersOf(commands: Commands): Handlers {
   const handlers = prepared.get(commands) ?? prepareAll(commands);
   prepared.set(commands, handlers);
+  return handlers;
+}
+
+const sendToMachine: PreparedHandler = (input, invocation, environment) =>
+  environment.core.machine?.receive(input, contextOf(invocation, environment));
+
+/** What a node with a machine serves besides. */
+export const MACHINE_HANDLERS: Handlers = new Map([[MACHINE_SEND, sendToMachine]]);
+
+/** As `handlersOf`, for nodes that run a machine. */
+export function handlersWithMachine(commands: Commands): Handlers {
+  const handlers = preparedWithMachine.get(commands) ?? new Map([...handlersOf(commands), ...MACHINE_HANDLERS]);
+  preparedWithMachine.set(commands, handlers);
   return handlers;
 }
 
