@@ -28,6 +28,7 @@ const ACTIONS = {
   reportedStates: () => states,
   links: () => node.children().map(({ id, state }) => `${id} ${state}`),
   tree: () => node.tree("md"),
+  watch: (target, silenceMs) => api.watchNode({ transport, path: target, silenceMs }).ended,
   send: async (target, event) => (await api.machineAt(node, target).send(event)).value,
 };
 

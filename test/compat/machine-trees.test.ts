@@ -1,4 +1,4 @@
-/** Machines' states, troubles and events beside real processes of 0.8.0 and 0.9.0, over NATS. */
+/** Machines' states, troubles and events beside real processes of 0.8.0 to 0.10.0, over NATS. */
 import { fork } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
 import { type AnyEventObject, type AnyStateMachine, createMachine, enqueueActions, sendParent, setup } from "xstate";
@@ -21,7 +21,7 @@ import { modulesOf } from "./releases.js";
 /** Runs an action of machine-process.mjs. Resolves with its result, or with the error's code and message. */
 type Ask = <Result>(action: string, ...args: readonly unknown[]) => Promise<Result>;
 
-const RELEASES = { "0.8.0": "cc7d8752", "0.9.0": "e6e273f1" } as const;
+const RELEASES = { "0.8.0": "cc7d8752", "0.9.0": "e6e273f1", "0.10.0": "b4eaf577" } as const;
 
 async function startOld(nats: string, path: string, release: keyof typeof RELEASES = "0.8.0"): Promise<Ask> {
   const settings = JSON.stringify({ nats, path, modules: await modulesOf(RELEASES[release]) });
@@ -186,4 +186,28 @@ test("a parent of 0.9.0 follows a new child that restarts its machine and then f
   expect(await old("heard")).toEqual([{ type: "started", run: 1 }, { type: "started", run: 2 }, { type: "finished" }]);
   await expect.poll(() => old("links")).toEqual([]);
   expect(await old("warnings")).toEqual([]);
+});
+
+test("a parent, a child and a watcher of 0.10.0 work with a child that has a local session", async () => {
+  const nats = await startServer();
+  const oldRoot = await startOld(nats, "md", "0.10.0");
+  const region = await startNew(nats, "md.eu");
+  await region.startChild({ id: "venue", machine: relay });
+  const oldSibling = await startOld(nats, "md.eu.news", "0.10.0");
+  const oldQuote = await startOld(nats, "md.eu.venue.btc", "0.10.0");
+  let end: unknown = null;
+  const ended = oldSibling("watch", "md.eu.venue", 8_000).then((each) => (end = each));
+
+  expect(await oldRoot("send", "md.eu.venue", { type: "dial" })).toBe("online");
+  await oldSibling("send", "md.eu.venue", { type: "relay", to: "btc", events: [{ type: "tick" }] });
+  await expect.poll(() => oldQuote("heard")).toEqual([{ type: "tick" }]);
+  await expect.poll(async () => summaryOf(await oldRoot("tree"))).toContain("md.eu.venue SYNCHRONIZED online");
+  await oldRoot("send", "md.eu.venue.btc", { type: "finish" });
+
+  // A later watch of a missing node shows that the first one has outlasted its silence.
+  expect(await oldSibling("watch", "md.eu.nobody", 9_000)).toMatchObject({ reason: "noproc" });
+  expect(end).toBeNull();
+  await region.terminateChild("venue");
+  expect(await ended).toMatchObject({ kind: "shutdown" });
+  expect([await oldRoot("warnings"), await oldSibling("warnings")]).toEqual([[], []]);
 });

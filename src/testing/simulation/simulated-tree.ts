@@ -22,6 +22,7 @@ import { type HandlerRun, Journal } from "./journal.js";
 import { canHandOver, type PlannedNode, type TreePlan } from "./plan.js";
 import { isLiving, type SimulatedProcess, type Span } from "./process.js";
 import { type Forks, type Place, simulatedProcess } from "./simulated-process.js";
+import { pathBelow } from "../../tree/protocol/path.js";
 
 /** Who came to hold a path, as its parent sees it. */
 interface Holder {
@@ -372,6 +373,7 @@ export class SimulatedTree implements Forks {
     this.journal.ran(run);
     checkPlace(this, process, run);
     checkHead(this, process, run);
+    checkCutOff(this, process, context.caller);
     for (const watch of this.handled) watch("begins", input, context);
     const { count = 0 } = (node.synced?.document ?? {}) as Partial<Document>;
     if (count < input.minCount) {
@@ -439,6 +441,18 @@ function checkHead(tree: SimulatedTree, process: SimulatedProcess, run: HandlerR
   if (isOrphaned && [head, process].every(({ path }) => tree.plan.byPath.get(path)?.onOrphaned === "pause"))
     return tree.journal.violated("no-stale-effect", `${what} pauses without its parent`);
   checkPlace(tree, head, { ...run, epoch: head.node.epoch });
+}
+
+/** Without its server, a process cannot know whether it was replaced. Its nodes then call each other only if they may continue. */
+function checkCutOff(tree: SimulatedTree, process: SimulatedProcess, caller: string | null): void {
+  if (process.host.transport.connected || caller === null || caller === process.path) return;
+  const head = headOf(tree, process);
+  if (head.path === "t" || head.node.state === "DISCONNECTED" || pathBelow(head.path, caller) === null) return;
+  if ([head, process].every(({ path }) => tree.plan.byPath.get(path)?.onOrphaned !== "pause")) return;
+  tree.journal.violated(
+    "no-stale-effect",
+    `${process.name} ran a call of ${caller}, although it pauses and is cut off`,
+  );
 }
 
 /** Follows the parents that have last accepted each node, for as long as they run in its process. */

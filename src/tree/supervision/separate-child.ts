@@ -15,6 +15,7 @@ import { isWithinSingleton } from "./running-singletons.js";
 import type { InnerStartContext, ProcessInfo } from "./spawned.js";
 import type { ChildExit, StartedChild } from "./starter.js";
 import { sparedNow } from "./supervisor-stop.js";
+import { isOwn } from "../transport/own-transports.js";
 
 /** How a thread or process ended. */
 export interface RawExit {
@@ -128,6 +129,7 @@ function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateS
     tree,
     maxPayloadBytes,
     connected,
+    isOwnTransport: isOwn(context.transport),
     path,
     id,
     generation,

@@ -12,6 +12,7 @@ import type { Clock } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { assertToken } from "../protocol/path.js";
 import { ConnectionListeners } from "./connection-listeners.js";
+import { markAsOwn } from "./own-transports.js";
 import { type ListenerSet, nearPatternsOf, SubscriptionTable, tailPatternsOf } from "./subscriptions.js";
 import type { Letter, LetterListener, MessageListener, Route, Subscription, Transport } from "./transport.js";
 
@@ -114,6 +115,7 @@ class MemoryTransport implements Transport {
     this.tree = options.tree;
     this.maxPayloadBytes = options.maxPayloadBytes;
     this.#clock = options.clock;
+    markAsOwn(this);
   }
 
   get connected(): boolean {

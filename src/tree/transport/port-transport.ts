@@ -21,7 +21,10 @@ export interface MessagePort {
 }
 
 /** What the user of a port transport must know of the one behind it. */
-export type PortTransportNames = Pick<Transport, "namespace" | "tree" | "maxPayloadBytes" | "connected">;
+export interface PortTransportNames extends Pick<Transport, "namespace" | "tree" | "maxPayloadBytes" | "connected"> {
+  /** It is one of the library's own, and so need not see every message. A supervisor of 0.10.0 does not say. */
+  readonly isOwnTransport?: boolean;
+}
 
 /** What may be under way in one direction before more is dropped, and after how much its receipt is acknowledged. */
 const WINDOW_MESSAGES = 8_192;
@@ -102,7 +105,7 @@ export class PortTransport implements Transport {
     this.maxPayloadBytes = names.maxPayloadBytes;
     this.#connected = names.connected;
     this.#flow = new Flow(port);
-    markAsOwn(this);
+    if (names.isOwnTransport === true) markAsOwn(this);
     this.#unlisten = port.listen((message) => this.#receive(message));
     // It may have changed on the way here.
     this.#flow.control("connected?");

@@ -190,6 +190,19 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [ASKS_ONLY_PARENT],
   },
   {
+    name: "cut-off-process-calls-its-children",
+    bug: "the nodes of a process that is to pause go on calling each other without their server",
+    withinSeeds: 200,
+    nodes: 12,
+    edits: [
+      {
+        file: "src/tree/node/heartbeat/lease-chain.ts",
+        find: "return lease.checkCutOff();",
+        replace: "return !lease;",
+      },
+    ],
+  },
+  {
     name: "verdict-on-late-tick",
     bug: "a process that stood still judges others before it has read what arrived meanwhile",
     withinSeeds: 200,

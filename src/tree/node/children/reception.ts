@@ -9,7 +9,7 @@ import type { Handovers } from "./handovers.js";
 import type { Offer } from "./offer.js";
 import { Speakers } from "./expected-speakers.js";
 import type { Strangers } from "./strangers.js";
-import { neighboursOf } from "../parent/neighbours.js";
+import { neighboursOf } from "../core/neighbours.js";
 
 export interface ReceptionHost {
   readonly core: NodeCore;

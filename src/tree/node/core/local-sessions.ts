@@ -76,7 +76,7 @@ const byTransport = new WeakMap<Transport, WeakMap<Clock, LocalSessions>>();
 
 /** Null for a user's transport (LOS1), and for one that never leaves the thread. */
 export function localSessionsOf(transport: Transport, clock: Clock): LocalSessions | null {
-  if (!isOwn(transport)) return null;
+  if (transport.locals !== undefined || !isOwn(transport)) return null;
   const byClock = byTransport.get(transport) ?? new WeakMap<Clock, LocalSessions>();
   const sessions = byClock.get(clock) ?? new LocalSessions(clock);
   byClock.set(clock, sessions);

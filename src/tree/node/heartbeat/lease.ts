@@ -106,7 +106,7 @@ export class Lease {
 
   #followAcks(): void {
     const { uplink } = this.#port;
-    const isWaiting = this.#confirmingSeq > 0 || Number.isFinite(this.#reconnectingSeq) && this.#reconnectingSeq > 0;
+    const isWaiting = this.#confirmingSeq > 0 || (Number.isFinite(this.#reconnectingSeq) && this.#reconnectingSeq > 0);
     if (uplink !== null) uplink.onAcknowledged = isWaiting ? () => this.#acknowledged() : null;
   }
 

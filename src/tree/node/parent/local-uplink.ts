@@ -6,7 +6,7 @@ import type { LetterListener, Subscription } from "../../transport/transport.js"
 import type { NodeCore } from "../core/core.js";
 import type { LocalSessions } from "../core/local-sessions.js";
 import type { Signer, SignTimer } from "../core/sign-timers.js";
-import { neighboursOf } from "./neighbours.js";
+import { neighboursOf } from "../core/neighbours.js";
 
 /** The last sign waits through an outage for as long as the end notice does. */
 const LAST_SIGN_TTL_MS = 5_000;

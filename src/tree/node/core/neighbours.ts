@@ -3,7 +3,7 @@
  * them, which passes them on. A broadcast would bring the acknowledgements of all children to every connection.
  */
 import type { Transport } from "../../transport/transport.js";
-import type { NodeCore } from "../core/core.js";
+import type { NodeCore } from "./core.js";
 
 export interface Neighbour {
   readonly parentBoot: string;
