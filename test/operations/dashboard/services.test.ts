@@ -28,11 +28,10 @@ const at = (path: string) => stage.node(`shop.${path}`);
 const ignore = (): void => {};
 const untilAborted = ({ signal }: { readonly signal: AbortSignal }) =>
   once(signal, "abort").then(() => signal.throwIfAborted());
-const choose = (selector: string, text: string) =>
-  stage.page.locator(`main ${selector}`, { hasText: text }).first().press("Enter");
+const control = (selector: string, text: string) => stage.page.locator(`main ${selector}`, { hasText: text }).first();
 
 async function act(selector: string, label: string): Promise<string> {
-  await choose(`${selector} button`, label);
+  await stage.press(control(`${selector} button`, label));
   return stage.confirm();
 }
 
@@ -72,7 +71,7 @@ test("agreement: a lock and a leadership pass on when their node fails", async (
   await stage.sees(/reports\s+shop.orders.eu-1.*eu-2.*us-1/s, "Elections");
   await stage.look("agreement");
   at("orders.eu-1").fail("out of memory");
-  await choose("button", "Explain");
+  await stage.press(control("button", "Explain"));
   await stage.sees(/us-1 holds it.*eu-2 waits.*behind shop.orders.us-1/s);
   await stage.sees(/reports\s+shop.orders.eu-2/, "Elections");
   await stage.open("node/shop.orders.eu-2");
@@ -105,7 +104,7 @@ test("tasks: what cannot run and what blocks, filters and pages, and the task of
   await stage.sees(/Full\s+4 of 4/, "Workers");
   await stage.look("tasks");
   at("catalog.images").fail("the GPU has fallen off the bus");
-  await choose("a", "gpu");
+  await stage.press(control("a", "gpu"));
   await stage.sees("capability: gpu");
   await stage.page.getByLabel("Next tasks").click();
   await stage.page.reload();
@@ -160,7 +159,7 @@ test("workstreams: convergence, contention and change log; a group outlives its 
   await stage.open("workstreams");
   await stage.sees(/release-2.5\s+Running.*2 of 5.*hotfix-2.4.1\s+Failed.*the key has expired/s, "Groups");
   await stage.look("workstreams", "light");
-  await choose("a", "release-2.5");
+  await stage.press(control("a", "release-2.5"));
   await stage.sees(/database\s+\w+ \(1\).*\w+ \(1\)/s, "Contentions");
   await stage.sees('{"rows":18200}', "Streams");
   await stage.sees(/password v1\s+\w+\s+"\[hidden\]".*passed v2/s, "Change log");
@@ -202,7 +201,7 @@ test("workflows: graph, timeline and events of a run that is held, loses its orc
   await stage.sees(/charge retrying\s+the bank does not answer/, "Events");
   expect(await stage.page.locator("tr", { hasText: "charge" }).locator("i.bad").count()).toBe(2);
   await stage.look("run");
-  await choose(".dag a", "reserve");
+  await stage.press(control(".dag a", "reserve"));
   await stage.sees("reserve[3]", "Timeline");
   expect(await act("> header", "Hold")).toBe("run order-4711 is held");
   at("shipping.tracking").fail("out of memory");
@@ -216,7 +215,7 @@ test("workflows: graph, timeline and events of a run that is held, loses its orc
   await stage.sees("has failed: the address has no postcode", "Selected step");
   expect(await act("section", "Retry")).toContain("step label of run order-4711 runs again");
   await heir.result("order-4711");
-  await choose("a", "step: label");
+  await stage.press(control("a", "step: label"));
   await stage.sees(/run completed.*run rerun by ada.*run paused by ada/s, "Events");
 });
 
@@ -265,11 +264,11 @@ test("hostile names are text, and their links lead to them", async () => {
     workflows: "Graph",
   })) {
     await stage.open(list);
-    await choose("bdi a", HOSTILE);
+    await stage.press(control("bdi a", HOSTILE));
     await stage.sees(HOSTILE, card);
     expect(await stage.page.locator("main img").count()).toBe(0);
   }
-  await choose(".dag a", HOSTILE);
+  await stage.press(control(".dag a", HOSTILE));
   await stage.sees("constructor is pending", "Selected step");
 });
 
