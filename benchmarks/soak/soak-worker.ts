@@ -2,9 +2,19 @@
 import { connect } from "@nats-io/transport-node";
 import { createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
-import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
+import { cpuMicros } from "../actors/load.js";
+import { serveParent } from "../app/remote.js";
+import { programInput } from "../harness/child-process.js";
 import { heapBytes } from "../harness/heap.js";
-import { PLAIN_SUBJECT, type WorkerReport } from "./steady-load.js";
+import { PLAIN_SUBJECT } from "./steady-load.js";
+
+export interface SoakWorker {
+  /** Returns how many commands were run again. */
+  repeated(): Promise<number>;
+  cpuMicros(): Promise<number>;
+  /** Forces full collections. */
+  heapBytes(): Promise<number>;
+}
 
 const { servers, concurrency, queueMax } = programInput() as {
   readonly servers: string;
@@ -14,11 +24,7 @@ const { servers, concurrency, queueMax } = programInput() as {
 
 /** Commands are numbered; how often each was run. */
 let runs = new Uint8Array(1 << 20);
-let started = 0;
 let repeated = 0;
-let running = 0;
-let mostRunning = 0;
-let mostQueued = 0;
 
 function note(number: number): void {
   if (number >= runs.length) {
@@ -26,16 +32,12 @@ function note(number: number): void {
     more.set(runs);
     runs = more;
   }
-  if (runs[number] === 0) started++;
-  else repeated++;
+  if (runs[number] !== 0) repeated++;
   runs[number] = 1;
-  mostQueued = Math.max(mostQueued, node.status.queued);
-  mostRunning = Math.max(mostRunning, ++running);
 }
 
 async function work({ number }: { readonly number: number }): Promise<number> {
   note(number);
-  running--;
   return number;
 }
 
@@ -46,8 +48,8 @@ const transport = await connectNats({ servers, tree: "bench" });
 const node = createNode({ path: "bench.worker", transport, concurrency, queueMax, commands: { work } });
 await node.start();
 await node.until("SYNCHRONIZED");
-answerParent((): WorkerReport => {
-  // What counts the runs is not the node's.
-  return { started, repeated, mostRunning, mostQueued, heapBytes: heapBytes() };
-});
-reportToParent({ ready: true });
+serveParent({
+  repeated: async () => repeated,
+  cpuMicros: async () => cpuMicros(),
+  heapBytes: async () => heapBytes(),
+} satisfies SoakWorker);

@@ -2,15 +2,19 @@
  * Half of what two processes can exchange at most, over NATS, for long: whether memory and latency stay as they were, and
  * nothing is lost. The time is cut into slices, after one that warms up; each ends with a line of what was seen, and
  * with plain requests between the same processes, one at a time: what they take longer is the host's.
+ *
+ * The heap is read only before and after the timed slices: see `collections.ts`.
  */
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { startNatsServer } from "../../test/support/nats-server.js";
+import { forkRemote } from "../app/remote.js";
 import type { Bench, BenchOptions, Goal, Length, Measure, Reading } from "../harness/bench.js";
-import { closing, forkProgram, type Program } from "../harness/child-process.js";
-import { heapBytes } from "../harness/heap.js";
-import { Load, type LoadOptions, PLAIN_SUBJECT, type Tally, type WorkerReport } from "./steady-load.js";
+import { closing } from "../harness/child-process.js";
+import { collectHeaps, heapGrowth, measureBursts, toHeapReadings } from "./collections.js";
+import type { SoakWorker } from "./soak-worker.js";
+import { Load, type LoadOptions, PLAIN_SUBJECT, type Tally } from "./steady-load.js";
 import { median, quantile } from "../harness/rows.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 
@@ -21,12 +25,13 @@ interface Plan {
   /** A host's speed wavers: what it does for a few seconds is no rate that it can keep up. */
   readonly peakSeconds: number;
   readonly requestSeconds: number;
+  readonly burstCalls: number;
 }
 
 const PLANS: Readonly<Record<Length, Plan>> = {
-  smoke: { minutes: 0.001, sliceCount: 2, warmUpSeconds: 0, peakSeconds: 0, requestSeconds: 0 },
-  short: { minutes: 0.6, sliceCount: 9, warmUpSeconds: 3, peakSeconds: 6, requestSeconds: 0.5 },
-  long: { minutes: 30, sliceCount: 30, warmUpSeconds: 5, peakSeconds: 60, requestSeconds: 2 },
+  smoke: { minutes: 0.001, sliceCount: 2, warmUpSeconds: 0, peakSeconds: 0, requestSeconds: 0, burstCalls: 100 },
+  short: { minutes: 0.6, sliceCount: 9, warmUpSeconds: 3, peakSeconds: 6, requestSeconds: 0.5, burstCalls: 30_000 },
+  long: { minutes: 30, sliceCount: 30, warmUpSeconds: 5, peakSeconds: 60, requestSeconds: 2, burstCalls: 30_000 },
 };
 
 /** The greatest rate is sought with so many commands in flight. */
@@ -60,8 +65,8 @@ export const soak: Bench = {
     "refused commands": atMost(0),
     "commands run more than once": atMost(0),
     [SLOW_SLICES]: atMost(0),
-    [trend("heap of the caller")]: atMost(1.1),
-    [trend("heap of the worker")]: atMost(1.1),
+    [heapGrowth("caller")]: atMost(1.1),
+    [heapGrowth("worker")]: atMost(1.1),
     [trend("p50")]: hostBound("p50", 1.1),
     [trend("p99")]: hostBound("p99", 1.2),
   },
@@ -69,6 +74,8 @@ export const soak: Bench = {
     "Queues hold half a second of the load: a host that stands still for a moment is no overload.",
     "Plain requests between the same processes, one at a time after each slice, are the floor of latency: what they take longer in the last third is the host's.",
     "Thirds are compared by the medians of their slices; one slice before them warms up.",
+    "The heap is read after forced collections, before that warm-up and after the last slice. None is forced in between.",
+    "A burst has 30,000 calls, with 1,024 in flight. Its CPU time is that of the caller and the worker, without the collections themselves.",
   ],
   stage,
 };
@@ -76,9 +83,6 @@ export const soak: Bench = {
 /** What was seen in one slice of the time. */
 interface Slice {
   readonly tally: Tally;
-  /** Measured when all is answered: what was under way would hide what is left of it. */
-  readonly callerBytes: number;
-  readonly worker: WorkerReport;
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly request: { readonly p50Ms: number; readonly p99Ms: number };
@@ -92,39 +96,51 @@ async function stage({ length, minutes }: BenchOptions, measure: Measure): Promi
 async function measureSoak(plan: Plan): Promise<readonly Reading[]> {
   await using server = await startNatsServer();
   const servers = server.url;
-  await using worker = forkProgram(new URL("soak-worker.ts", import.meta.url), { servers, ...WORK });
   await using transport = closing(await connectNats({ servers, tree: "bench" }));
   await using plain = closing(await connect({ servers }));
   await using node = createNode({ path: "bench", transport, children: [{ id: "worker" }], initTimeoutMs: PATIENCE_MS });
   await node.start();
-  await worker.message();
+  await using worker = await forkRemote<SoakWorker>(new URL("soak-worker.ts", import.meta.url), { servers, ...WORK });
   await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   const load = new Load(node, "worker");
-  await load.capacity(CALLERS, plan.warmUpSeconds);
+  const warmUp = (): Promise<number> => load.capacity(CALLERS, plan.warmUpSeconds);
+  await warmUp();
   const peak = await load.capacity(CALLERS, plan.peakSeconds);
-  const slices: Slice[] = [];
-  for (let place = 0; place <= plan.sliceCount; place++) {
-    const underLoad = await measureSlice(load, worker, {
-      rate: peak * SHARE,
-      seconds: (60 * plan.minutes) / plan.sliceCount,
-    });
+  const steady = { rate: peak * SHARE, seconds: (60 * plan.minutes) / plan.sliceCount };
+  const runSlice = async (label: string): Promise<Slice> => {
+    const underLoad = await measureSlice(load, steady);
     const slice = { ...underLoad, request: await measureRequests(plain, plan.requestSeconds) };
-    tell(place === 0 ? "warming up" : `${place} of ${plan.sliceCount}`, slice);
-    if (place > 0) slices.push(slice);
-  }
+    tell(label, slice);
+    return slice;
+  };
+
+  // Both readings of the heap follow a slice, so that the same buffers are filled.
+  await runSlice("before reading the heap");
+  const heapsBefore = await collectHeaps(worker);
+  await warmUp();
+  await runSlice("warming up");
+  const slices: Slice[] = [];
+  for (let place = 1; place <= plan.sliceCount; place++) slices.push(await runSlice(`${place} of ${plan.sliceCount}`));
+  const heapsAfter = await collectHeaps(worker);
+  const bursts = await measureBursts(worker, {
+    calls: plan.burstCalls,
+    warmUp,
+    send: (calls) => load.burst(CALLERS, calls),
+  });
   return [
     { case: "peak rate", unit: "1/s", value: peak },
-    ...toCounts(slices),
+    ...toCounts(slices, await worker.repeated()),
     ...toSlowest(slices),
     ...toTrends(slices),
+    ...toHeapReadings(heapsBefore, heapsAfter),
+    ...bursts,
   ];
 }
 
-async function measureSlice(load: Load, worker: Program, options: LoadOptions): Promise<Omit<Slice, "request">> {
+async function measureSlice(load: Load, options: LoadOptions): Promise<Omit<Slice, "request">> {
   const latencies = new Samples();
   const tally = await load.offer({ ...options, onCompleted: (durationMs) => latencies.add(durationMs) });
-  const report = (await worker.ask({})) as WorkerReport;
-  return { tally, callerBytes: heapBytes(), worker: report, p50Ms: latencies.at(0.5), p99Ms: latencies.at(0.99) };
+  return { tally, p50Ms: latencies.at(0.5), p99Ms: latencies.at(0.99) };
 }
 
 async function measureRequests(plain: NatsConnection, seconds: number): Promise<Slice["request"]> {
@@ -156,20 +172,18 @@ class Samples {
   }
 }
 
-function tell(label: string, { tally, callerBytes, worker, p50Ms, p99Ms, request }: Slice): void {
-  const heaps = `${mebibytes(callerBytes).toFixed(2)} + ${mebibytes(worker.heapBytes).toFixed(2)} MiB`;
+function tell(label: string, { tally, p50Ms, p99Ms, request }: Slice): void {
   const latency = `p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms, ${REQUEST} ${request.p50Ms.toFixed(3)} ms`;
   const counts = `${(tally.completedMeanwhile / tally.seconds).toFixed(0)}/s, ${lostIn(tally)} lost, ${tally.shed} refused`;
-  console.error(`soak: ${label}: ${heaps}, ${latency}, ${counts}`);
+  console.error(`soak: ${label}: ${latency}, ${counts}`);
 }
 
 function lostIn({ offered, completed, shed }: Tally): number {
   return offered - completed - shed;
 }
 
-function toCounts(slices: readonly Slice[]): readonly Reading[] {
+function toCounts(slices: readonly Slice[], repeated: number): readonly Reading[] {
   const sum = (of: (tally: Tally) => number): number => slices.reduce((total, { tally }) => total + of(tally), 0);
-  const repeated = slices.at(-1)?.worker.repeated ?? Number.NaN;
   const rate = sum(({ completedMeanwhile }) => completedMeanwhile) / sum(({ seconds }) => seconds);
   return [
     { case: "rate", unit: "1/s", value: rate },
@@ -189,8 +203,6 @@ function toSlowest(slices: readonly Slice[]): readonly Reading[] {
 }
 
 const TRENDS: readonly { readonly name: string; readonly unit: string; readonly of: (slice: Slice) => number }[] = [
-  { name: "heap of the caller", unit: "MiB", of: ({ callerBytes }) => mebibytes(callerBytes) },
-  { name: "heap of the worker", unit: "MiB", of: ({ worker }) => mebibytes(worker.heapBytes) },
   { name: "p50", unit: "ms", of: ({ p50Ms }) => p50Ms },
   { name: "p99", unit: "ms", of: ({ p99Ms }) => p99Ms },
   { name: `${REQUEST}, p50`, unit: "ms", of: ({ request }) => request.p50Ms },
@@ -220,8 +232,4 @@ function slope(values: readonly number[]): number {
     variance += (place - middle) ** 2;
   }
   return covariance / variance;
-}
-
-function mebibytes(bytes: number): number {
-  return bytes / 2 ** 20;
 }

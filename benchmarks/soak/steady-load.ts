@@ -5,17 +5,6 @@ import type { CommandOptions, CommandOutcome, Node } from "fractal-tree";
 /** The worker answers plain requests of this subject, with nothing. */
 export const PLAIN_SUBJECT = "plain";
 
-/** What the worker counted since its start. */
-export interface WorkerReport {
-  /** Commands that were begun. */
-  readonly started: number;
-  /** Commands that were begun again. */
-  readonly repeated: number;
-  readonly mostRunning: number;
-  readonly mostQueued: number;
-  readonly heapBytes: number;
-}
-
 export interface LoadOptions {
   /** Calls a second. */
   readonly rate: number;
@@ -66,6 +55,19 @@ export class Load {
     };
     await Promise.all(Array.from({ length: inFlight }, caller));
     return (completed * 1_000) / (performance.now() - startedAtMs);
+  }
+
+  /** A closed loop of `count` commands. Rejects if one does not complete. */
+  async burst(inFlight: number, count: number): Promise<void> {
+    let left = count;
+    const caller = async (): Promise<void> => {
+      while (left > 0) {
+        left--;
+        const outcome = await this.#call({});
+        if (outcome.status !== "completed") throw new Error(`a command of a burst ended with ${outcome.error.code}`);
+      }
+    };
+    await Promise.all(Array.from({ length: inFlight }, caller));
   }
 
   /** Calls for a time, and waits until everything has its outcome. */
