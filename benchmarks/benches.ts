@@ -23,6 +23,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["recipes", async () => (await import("./recipes/recipes.js")).recipes],
   ["recovery", async () => (await import("./recovery/recovery.js")).recovery],
   ["routes", async () => (await import("./routes/routes.js")).routes],
+  ["service", async () => (await import("./service/service.js")).service],
   ["soak", async () => (await import("./soak/soak.js")).soak],
   ["supervision", async () => (await import("./supervision/supervision.js")).supervision],
   ["tasks", async () => (await import("./tasks/tasks.js")).tasks],

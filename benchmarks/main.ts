@@ -14,6 +14,7 @@ import { toTable } from "./harness/table.js";
 
 const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers] [--part NAME,…]
        npm run bench -- builds [--against FOLDER] …   compares two builds; its ratios have 95% confidence intervals
+       npm run bench -- service [--against FOLDER] [--profile FOLDER] …
        npm run bench -- all      measures and saves every benchmark; with --smoke, saves nothing
        npm run bench -- report   regenerates docs/reference/performance.md from the saved results
 
@@ -29,6 +30,7 @@ A benchmark takes about a minute by default. The reference is Node ${REFERENCE_N
   --no-peers      leaves out the other products, which would have to be installed
   --part          measures only these parts of a benchmark; with --save, the other parts keep their saved figures
   --against       a built checkout or an installed package to compare with, instead of the previous release
+  --profile       runs this build alone, and writes a CPU profile of each process and phase into the folder
 
 NATS_SERVER selects the nats-server program. test/support/nats-server-current.sh prints the path of a current one.`;
 
@@ -44,6 +46,7 @@ type Arguments = ReturnType<typeof parse>;
 async function main(args: readonly string[]): Promise<void> {
   const options = parse(args);
   checkAgainst(options);
+  checkProfile(options);
   if (options.name === undefined) return console.log(`${USAGE}\n\nBenchmarks:\n${await listing()}`);
   if (options.name === "all") return measureAll(options);
   if (options.name === "report") return report();
@@ -82,10 +85,17 @@ function checkPart({ name, parts = [] }: Bench, part: string | undefined): void 
 
 function checkAgainst({ against, name, save: isSaved }: Arguments): void {
   if (against === undefined) return;
-  if (name !== "builds") throw new UsageError("--against is only for the benchmark builds");
+  if (name !== "builds" && name !== "service")
+    throw new UsageError("--against is only for the benchmarks builds and service");
   if (isSaved) throw new UsageError("only a comparison with the previous release can be saved, so leave out --against");
   if (!isBuild(against))
     throw new UsageError(`--against must be the folder of a built fractal-tree, got ${JSON.stringify(against)}`);
+}
+
+function checkProfile({ profile, name, save: isSaved }: Arguments): void {
+  if (profile === undefined) return;
+  if (name !== "service") throw new UsageError("--profile is only for the benchmark service");
+  if (isSaved) throw new UsageError("the figures of --profile include the profiler, so they cannot be saved");
 }
 
 function toPage({ name, question }: Bench, environment: Environment, table: string): string {
@@ -137,6 +147,7 @@ function parse(args: readonly string[]) {
         minutes: { type: "string" },
         part: { type: "string" },
         against: { type: "string" },
+        profile: { type: "string" },
       },
     });
     if (positionals.length > 1) throw new UsageError("one benchmark at a time");
@@ -151,6 +162,7 @@ function parse(args: readonly string[]) {
       minutes: positive("--minutes", values.minutes),
       part: values.part,
       against: values.against,
+      profile: values.profile,
     };
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error));

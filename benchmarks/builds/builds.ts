@@ -7,17 +7,15 @@
  * - The warm-up counts, because compilation that slips past its end would add noise. This dilutes a loss in hot code.
  * - CPU time does not show waits. So the builds also take turns on all cores, for one latency and one rate.
  */
-import { createRequire } from "node:module";
-import { dirname } from "node:path";
 import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
 import { pinToOneCore } from "./affinity.js";
 import { type Build, Deployment, type Usage } from "./deployment.js";
+import { THIS_BUILD } from "./modules.js";
 import { PREVIOUS, PREVIOUS_VERSION, previousBuild } from "./previous.js";
 import { startServerFor } from "./servers.js";
 import { type Workload, WORKLOADS } from "./workloads.js";
 
-const ROOT = dirname(createRequire(import.meta.url).resolve("fractal-tree/package.json"));
 const THIS = "this build";
 const OTHER = "other build";
 
@@ -53,7 +51,7 @@ async function compareAll({ against, length, operations, part }: BenchOptions, m
   if (process.platform !== "linux") throw new Error("the comparison of builds needs Linux");
   const isSmoke = length === "smoke";
   // A smoke run compares this build with itself, so it needs no history.
-  const otherFolder = against ?? (isSmoke ? ROOT : previousBuild(ROOT));
+  const otherFolder = against ?? (isSmoke ? THIS_BUILD : previousBuild(THIS_BUILD));
   for (const workload of WORKLOADS.filter(({ name }) => name === (part ?? name))) {
     console.error(`builds: ${workload.name}, against ${otherFolder}`);
     const size = { slices: isSmoke ? 1 : workload.slices, operations: operations ?? workload.operations };
@@ -66,7 +64,7 @@ async function compare(workload: Workload, otherFolder: string, measure: Measure
   await using server = await startServerFor(workload);
   await using otherServer = await startServerFor(workload);
   const both: readonly Build[] = [
-    { variant: THIS, folder: ROOT, server },
+    { variant: THIS, folder: THIS_BUILD, server },
     { variant: OTHER, folder: otherFolder, server: otherServer },
   ];
   await measure([{ variant: "", measure: () => runOnce(workload, both) }]);

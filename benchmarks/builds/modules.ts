@@ -1,7 +1,7 @@
 /** Loads the modules of a build, which is the folder of a built checkout or of an installed package. */
 import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type * as Tree from "fractal-tree";
 import type * as App from "fractal-tree/app";
@@ -16,6 +16,9 @@ interface Modules {
   readonly "fractal-tree/workflows": typeof Workflows;
   readonly xstate: typeof XState;
 }
+
+/** The folder of this checkout. */
+export const THIS_BUILD = dirname(createRequire(import.meta.url).resolve("fractal-tree/package.json"));
 
 export async function load<Name extends keyof Modules>(folder: string, name: Name): Promise<Modules[Name]> {
   return (await import(pathToFileURL(pathOf(folder, name)).href)) as Modules[Name];

@@ -5,6 +5,7 @@
 import { type NatsServer, startNatsServer } from "../../test/support/nats-server.js";
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { cpuMicrosOf } from "../harness/cpu-time.js";
+import { countMessages } from "../harness/nats-traffic.js";
 import { sum } from "../harness/statistics.js";
 import type { Share, TreeShape } from "./fanout-drive.js";
 
@@ -115,9 +116,4 @@ function fork(name: string, input: ParentInput | WorkerInput): Program {
 async function askCpuMicros(program: Program): Promise<number> {
   const { user, system } = (await program.ask({ kind: "cpu" } satisfies Question)) as NodeJS.CpuUsage;
   return user + system;
-}
-
-async function countMessages({ monitoringUrl }: NatsServer): Promise<number> {
-  const response = await fetch(`${monitoringUrl}/varz`);
-  return ((await response.json()) as { readonly in_msgs: number }).in_msgs;
 }

@@ -16,8 +16,10 @@ export interface BenchOptions {
   readonly peers: boolean;
   /** The one of the benchmark's `parts` to measure. @default all */
   readonly part?: string | undefined;
-  /** The folder of the build that `builds` compares with. @default the previous release */
+  /** The folder of the build that `builds` or `service` compares with. @default the previous release */
   readonly against?: string | undefined;
+  /** The folder into which `service` writes CPU profiles. @default none are taken */
+  readonly profile?: string | undefined;
 }
 
 /** One figure of one run. */

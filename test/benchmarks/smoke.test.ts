@@ -14,8 +14,8 @@ const WITH_OTHER_ROWS: ReadonlySet<string> = new Set(["app", "fanout", "nodes", 
 /** The units of readings that are a ratio within one run. */
 const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);
 
-/** Allocations, sizes and idle traffic depend on the code, not on the machine's speed. */
-const SIZE_UNITS: ReadonlySet<string> = new Set(["kB/event", "B", "MB/day"]);
+/** Allocations, sizes and traffic depend on the code, not on the machine's speed. */
+const SIZE_UNITS: ReadonlySet<string> = new Set(["kB/event", "B", "MB/day", "messages"]);
 
 /** These limit in absolute terms what no machine's speed changes, such as a pause, a size or the cost of an idle process. */
 const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "distance", "gateway", "live"]);

@@ -27,6 +27,10 @@ function ofFanOut(label: string, reading: string, place = "over NATS"): Figure {
 const FIXED = { "fixed intervals": "fixed, two may" };
 const IDLE_PARENT = "idle parent of 10,000 children over NATS";
 
+function ofService(label: string, reading: string): Figure {
+  return compared(label, "this build", reading, { twin: "plain", "0.10.0": "other build" });
+}
+
 export const TREES: Topic = {
   title: "Failure detection and large trees",
   benchmarks: [
@@ -52,6 +56,19 @@ export const TREES: Topic = {
           "Longest block of the event loop while 10,000 listed children start, which takes 18 s",
           "one list, 10,000 children, longest block",
         ],
+      ],
+    },
+    {
+      name: "service",
+      answer: "Several times as much as its unsupervised twin on plain XState and nats.js.",
+      method:
+        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. All variants run at once, and CPU time includes the server's.",
+      figures: [
+        ofService("CPU of the service", "whole service, CPU"),
+        ofService("An event", "an event, messages"),
+        ofService("An idle child, each second", "an idle child's second, CPU"),
+        ofService("Replacing a child", "a new connection, CPU"),
+        ofService("A listed child's heap, without NATS", "a listed child, heap"),
       ],
     },
     {

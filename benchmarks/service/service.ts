@@ -1,0 +1,95 @@
+/**
+ * What a typical service costs at a low, steady rate, where almost nothing is batched and caches are cold.
+ *
+ * Two workers run a machine for each connection, and the root runs a machine for each group of connections. This build,
+ * another build and a plain twin run at the same time, each with its own server, so that a busy machine slows all alike.
+ */
+import { forkRemote } from "../app/remote.js";
+import { THIS_BUILD } from "../builds/modules.js";
+import { PREVIOUS_VERSION, previousBuild } from "../builds/previous.js";
+import type { Bench, BenchOptions, Length, Measure, Reading } from "../harness/bench.js";
+import { GROUP_SIZE } from "./clients.js";
+import { Deployment, type Variant } from "./deployment.js";
+import type { ListsChildren } from "./heap-process.js";
+import { measurePhases, type Plan } from "./phases.js";
+
+const THIS = "this build";
+const OTHER = "other build";
+const PLAIN = "plain";
+const HEAP = "a listed child, heap";
+
+const SHORT: Plan = { connections: 300, settleMs: 8_000, idleMs: 20_000, sliceMs: 15_000, slices: 2, warmUpBursts: 0 };
+const PLANS: Readonly<Record<Length, Plan>> = {
+  smoke: { connections: 20, settleMs: 0, idleMs: 200, sliceMs: 500, slices: 1, warmUpBursts: 0 },
+  short: SHORT,
+  long: { ...SHORT, warmUpBursts: 25 },
+};
+
+export const service: Bench = {
+  name: "service",
+  question: "What does a whole service cost at a low rate over NATS?",
+  parts: ["load", "heap"],
+  runs: 1,
+  warmUps: 0,
+  long: { runs: 3 },
+  baseline: PLAIN,
+  // The ratios to the other build are meant for 0.10.0, whose local children talk through the server.
+  goals: {
+    [`${THIS}, an event, messages`]: { of: "value", is: "<=", limit: 2.5 },
+    [`${THIS}, an idle child's second, CPU`]: { of: "ratio", is: "<=", limit: 0.4, against: OTHER },
+    [`${THIS}, whole service, CPU`]: [
+      { of: "ratio", is: "<=", limit: 3 },
+      { of: "ratio", is: "<=", limit: 0.6, against: OTHER },
+    ],
+    [`${THIS}, ${HEAP}`]: { of: "value", is: "<=", limit: 22_000 },
+  },
+  notes: [
+    `The other build is release ${PREVIOUS_VERSION}. The plain twin runs the same machines on XState and nats.js, without supervision or acknowledgements.`,
+    "Connections send their groups 30 values a second at random times, and get a reply to each: that is 60 events. A missing or repeated reply fails the run.",
+    "CPU time includes the NATS server's, which also counts the messages. Events and new connections are counted without the idle cost. Each new connection replaces an old one.",
+    "At this rate V8 is still compiling. --long first sends 10,000 values in bursts.",
+    "The heap is measured apart, in one process on memoryTransport.",
+    "--operations sets the number of connections (at least 20), and --minutes the duration of the phase with events.",
+  ],
+  stage,
+};
+
+async function stage(options: BenchOptions, measure: Measure): Promise<void> {
+  if (process.platform !== "linux") throw new Error("the benchmark service needs Linux");
+  const { against, length, part, profile } = options;
+  const isSmoke = length === "smoke";
+  // A smoke run compares this build with itself, so it needs no history.
+  const otherFolder = against ?? (isSmoke ? THIS_BUILD : previousBuild(THIS_BUILD));
+  const own: Variant = { name: THIS, folder: THIS_BUILD, isPlain: false, profile };
+  const other: Variant = { name: OTHER, folder: otherFolder, isPlain: false };
+  if (part !== "heap") await measure([{ variant: "", measure: () => measureLoad(own, other, planOf(options)) }]);
+  if (part === "load") return;
+  const children = isSmoke ? 20 : 1_250;
+  await measure(
+    [own, other].map(({ name, folder }) => ({ variant: name, measure: () => measureHeap(folder, children) })),
+  );
+}
+
+function planOf({ length, operations, minutes }: BenchOptions): Plan {
+  const plan = PLANS[length];
+  const slices = minutes === null ? plan.slices : Math.ceil((minutes * 60_000) / plan.sliceMs);
+  return { ...plan, slices, connections: Math.max(GROUP_SIZE, operations ?? plan.connections) };
+}
+
+async function measureLoad(own: Variant, other: Variant, plan: Plan): Promise<readonly Reading[]> {
+  await using first = await Deployment.start(own, plan.connections);
+  // A profile counts the waits for a core, so nothing else may run beside it.
+  if (own.profile !== undefined) return await measurePhases(first, plan);
+  await using second = await Deployment.start(other, plan.connections);
+  await using twin = await Deployment.start({ name: PLAIN, folder: THIS_BUILD, isPlain: true }, plan.connections);
+  const readings = await Promise.all([first, second, twin].map((each) => measurePhases(each, plan)));
+  return readings.flat();
+}
+
+/** Doubles a list, because the first children also pay for compiled code. */
+async function measureHeap(folder: string, children: number): Promise<readonly Reading[]> {
+  await using lobby = await forkRemote<ListsChildren>(new URL("heap-process.ts", import.meta.url), { folder });
+  const beforeBytes = await lobby.heapBytesWith(children);
+  const afterBytes = await lobby.heapBytesWith(2 * children);
+  return [{ case: HEAP, unit: "B", value: (afterBytes - beforeBytes) / children }];
+}
