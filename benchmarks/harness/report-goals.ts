@@ -4,6 +4,7 @@ import { readable } from "./table.js";
 
 export function withUnit({ value, unit }: Pick<Row, "value" | "unit">): string {
   if (value === 1 && unit === "trips") return "1 trip";
+  if (value === 1 && unit === "messages") return "1 message";
   return `${readable(value)}${unit.startsWith("1/") ? unit.slice(1) : ` ${unit}`}`.trimEnd();
 }
 
@@ -20,12 +21,12 @@ export function goalOf({ goal, unit, against, ratio }: Row, labels: ReadonlyMap<
   return `${bound} ${withUnit({ value: Number(limit), unit })}`;
 }
 
-/** Counts the missed goals, and those among them whose case the page does not show. Empty without goals. */
+/** Counts the missed goals, and those among them whose case the page does not show. Empty if none is missed. */
 export function countGoals(rows: readonly Row[], isShown: (row: Row) => boolean): string {
   const goals = rows.filter(({ met }) => met !== null).length;
   const missed = missedIn(rows);
-  if (goals === 0) return "";
+  if (missed.length === 0) return "";
   const hidden = missed.filter((row) => !isShown(row)).length;
   const count = `Missed goals: ${missed.length} of ${goals}`;
-  return hidden === 0 ? `${count}.` : `${count}, with ${hidden} not shown here.`;
+  return hidden === 0 ? `${count}.` : `${count} (${hidden} not shown).`;
 }

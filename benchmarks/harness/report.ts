@@ -13,7 +13,7 @@ interface Run extends Origin {
 
 /** The highest load average at which a result is published. Above it, a result mostly measures other processes. */
 const LOAD_MAX = 8;
-const COLUMNS = ["What is measured", "Median (range)", "Compared with", "Missed goal"];
+const COLUMNS = ["Measurement", "Median (range)", "Compared with", "Missed goal"];
 
 const INTRODUCTION = `# Performance
 
@@ -27,7 +27,7 @@ No range means one run, or equal runs. In the repository, \`benchmarks/results\`
 and each benchmark's source has its full method.`;
 
 const HOW_TO_RUN = `To measure your own hardware, run \`npm run bench -- ARGUMENTS\` in a clone of the repository, on an idle machine with
-Node ${REFERENCE_NODE}. Without arguments, the command lists its options. The figures above come from these runs:`;
+Node ${REFERENCE_NODE}. The figures come from these runs:`;
 
 /** Whether the machine was idle enough for the result to be published. */
 function isReliable(result: Result): boolean {
@@ -54,7 +54,7 @@ export function toReport(results: readonly Result[]): string {
 function aboutGoals(results: readonly Result[]): string {
   const rows = results.flatMap((result) => result.rows).filter(({ met }) => met !== null);
   const count = `The results miss ${missedIn(rows).length} of the project's ${rows.length} goals.`;
-  return `${count} Each table marks its missed goals, and the text above it counts the others. A ratio is judged run by run.`;
+  return `${count} A ratio is judged run by run.`;
 }
 
 function toTopic({ title, benchmarks }: Topic, results: ReadonlyMap<string, Result>): readonly string[] {

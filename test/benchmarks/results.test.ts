@@ -83,7 +83,7 @@ describe("the performance page", () => {
   it("counts the missed goals of rows that it leaves out", () => {
     const shown = commands(0.1);
     const page = toReport([{ ...shown, rows: [...shown.rows, ...rows()] }]).replaceAll(/\s+/g, " ");
-    expect(page).toContain("Missed goals: 1 of 2, with 1 not shown here.");
+    expect(page).toContain("Missed goals: 1 of 2 (1 not shown).");
     expect(page).toContain("The results miss 1 of the project's 2 goals.");
   });
 

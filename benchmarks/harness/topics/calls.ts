@@ -17,11 +17,7 @@ function ofCommands(label: string, reading: string): Figure {
 const GROWING = {
   "A call in a handler's queue": "a call, by calls in the handler's queue",
   'A call with `onOverload: "wait"`': "a call, by callers that wait for capacity",
-  "An event for a machine that many callers await": "a machine's event, by callers that wait for a state",
-  "An event for one busy durable actor": "an event to one durable actor, by callers",
-  "A task whose result is awaited": "a task, by callers that await a result",
   "A workflow run on a folder": "a run on a folder, by runs that are awaited at once",
-  "A write to a store with many watches": "a write to the store, by watches",
 };
 
 export const CALLS: Topic = {
@@ -80,7 +76,7 @@ export const CALLS: Topic = {
       answer:
         "Mostly a little, and less than twice as much. But a workflow run costs about three times as much once it has to wait in the queue, beyond `runsMax`.",
       method:
-        "A figure is an item's CPU time among thousands, divided by that among a tenth as many. Eleven further workloads stay below 1.6.",
+        "A figure is an item's CPU time among thousands, divided by that among a tenth as many. Fifteen further workloads stay below 1.6.",
       figures: Object.entries(GROWING).map(([label, workload]) => [label, `${workload}, ${GROWTH}`]),
     },
   ],
