@@ -75,7 +75,11 @@ function aboutGoals(results: readonly Result[]): string {
   return `${count} A ratio is judged run by run.`;
 }
 
-function toTopic({ title, benchmarks }: Topic, results: ReadonlyMap<string, Result>, usualProcessor: string): readonly string[] {
+function toTopic(
+  { title, benchmarks }: Topic,
+  results: ReadonlyMap<string, Result>,
+  usualProcessor: string,
+): readonly string[] {
   const sections = benchmarks.flatMap((summary) => {
     const result = results.get(summary.name);
     return result === undefined ? [] : toSection(summary, result, usualProcessor);
@@ -83,7 +87,11 @@ function toTopic({ title, benchmarks }: Topic, results: ReadonlyMap<string, Resu
   return sections.length === 0 ? [] : [`## ${title}`, ...sections];
 }
 
-function toSection({ name, answer, method, figures, picture }: Summary, result: Result, usualProcessor: string): readonly string[] {
+function toSection(
+  { name, answer, method, figures, picture }: Summary,
+  result: Result,
+  usualProcessor: string,
+): readonly string[] {
   const heading = `### \`${name}\``;
   if (!isReliable(result)) {
     const why = `No figures are shown, because \`npm run bench -- ${name}\` ran at a load average of ${loadOf(result)}.`;

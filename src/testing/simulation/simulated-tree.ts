@@ -447,7 +447,7 @@ function checkHead(tree: SimulatedTree, process: SimulatedProcess, run: HandlerR
 function checkCutOff(tree: SimulatedTree, process: SimulatedProcess, caller: string | null): void {
   if (process.host.transport.connected || caller === null || caller === process.path) return;
   const head = headOf(tree, process);
-  if (head.path === "t" || head.node.state === "DISCONNECTED" || pathBelow(head.path, caller) === null) return;
+  if (head.node.state === "DISCONNECTED" || pathBelow(head.path, caller) === null) return;
   if ([head, process].every(({ path }) => tree.plan.byPath.get(path)?.onOrphaned !== "pause")) return;
   tree.journal.violated(
     "no-stale-effect",

@@ -73,7 +73,7 @@ describe("the server", () => {
     const { world, shop } = await startShop();
     world.process("kiosk", (here) => createNode({ path: "shop.kiosk", ...here, logger: "silent", machine: till }));
     await world.run(1_000);
-    await settle(world, shop.fanOut({ name: "ft-machine@1.send", input: { type: "sell" } }));
+    await settle(world, shop.fanOut("*", "ft-machine@1.send", { type: "sell" }).outcomes);
     await world.run(60_000);
     for (const id of ["till0", "kiosk"]) {
       expect((await settle(world, machineAt(shop, `shop.${id}`).get())).context).toEqual({ sales: 1 });
@@ -92,12 +92,24 @@ describe("the supervisor", () => {
     expect((await rowOf())?.handled).toBeGreaterThan(before?.handled ?? Infinity);
   });
 
-  test("restarts and calls a child without a server", async () => {
+  test("serves through an outage, and restarts a child that needs the network only afterwards", async () => {
     const { world, shop } = await startShop();
-    world.host("shop").disconnect();
-    await settle(world, shop.terminateChild("till0"));
-    await settle(world, shop.restartChild("till0"));
-    expect((await settle(world, machineAt(shop, "shop.till0").send({ type: "open" }))).value).toBe("open");
+    const host = world.host("shop");
+    let starts = 0;
+    const poll = (): void => {
+      if (!host.transport.connected) throw new Error("no network");
+    };
+    const polling = { after: { 200: { target: "polling", reenter: true, actions: poll } } };
+    const machine = createMachine({ entry: () => void starts++, initial: "polling", states: { polling } });
+    await settle(world, shop.startChild({ id: "poller", machine }));
+    host.disconnect();
+    await settle(world, machineAt(shop, "shop.till0").send({ type: "sell" }));
+    await world.run(20_000);
+    expect(starts).toBe(1);
+    host.reconnect();
+    await world.run(5_000);
+    expect([starts, shop.state]).toEqual([2, "SYNCHRONIZED"]);
+    expect((await settle(world, machineAt(shop, "shop.till0").get())).context).toEqual({ sales: 1 });
   });
 
   test("ignores the last sign of a child that it has restarted", async () => {
@@ -193,6 +205,21 @@ describe("a process that is cut off", () => {
     world.host("old").reconnect();
     await world.run(1_000);
     expect(ran.toSorted()).toEqual(["gateway", "writer"]);
+  });
+
+  test("holds the calls of its root to a child that pauses", async () => {
+    const { world, shop } = await startShop();
+    const { transport, clock } = world.host("shop");
+    const commands = { write: vi.fn<() => void>() };
+    const start = (): Node => createNode({ path: "shop.writer", transport, clock, onOrphaned: "pause", commands });
+    await settle(world, shop.startChild({ id: "writer", start }));
+    world.host("shop").disconnect();
+    const written = shop.command("writer", "write");
+    await world.run(2_000);
+    expect(commands.write).not.toHaveBeenCalled();
+    world.host("shop").reconnect();
+    await settle(world, written);
+    expect(commands.write).toHaveBeenCalledOnce();
   });
 
   test("never runs the held calls if it was replaced meanwhile", async () => {

@@ -4,8 +4,9 @@
  *
  * LOS1. Both nodes have the same clock and the same transport, which is one of the library's own.
  * LOS2. The parent chooses: a session is local if its offer has come this way.
- * LOS3. Both nodes still listen at the server, and send their probes and later announcements there. So processes that
- *       compete for a path meet as they do without local sessions.
+ * LOS3. Both nodes still listen at the server, and send their probes and announcements there. So processes that
+ *       compete for a path meet as they do without local sessions, and no child starts during an outage. One that crashes
+ *       for want of the network would otherwise use up its supervisor's restarts.
  */
 import type { Clock } from "../../../base/time/clock.js";
 import { lastToken, parentPath } from "../../protocol/path.js";
@@ -37,7 +38,7 @@ export class LocalSessions {
   /** Call it before the node listens. */
   add(node: LocalNode): void {
     const { path, boot } = node.core;
-    const supervisor = this.supervisorOf(path);
+    const supervisor = this.#supervisorOf(path);
     supervisor?.children.listenLocally();
     this.#isSupervised.set(boot, supervisor !== undefined);
     this.#byPath.set(path, node);
@@ -58,7 +59,7 @@ export class LocalSessions {
     return this.#isSupervised.get(boot) === true;
   }
 
-  supervisorOf(path: string): LocalNode | undefined {
+  #supervisorOf(path: string): LocalNode | undefined {
     const parent = this.#byPath.get(parentPath(path) ?? "");
     return parent?.owned.owns(lastToken(path)) === true ? parent : undefined;
   }

@@ -5,7 +5,7 @@
  * A node's _chain_ is the node and its ancestors in this thread. The _head_ is the highest of them.
  *
  * LSC1. A node starts a handler only while its head's lease is valid, and none once the head was fenced.
- * LSC2. A root or an autonomous node is always a head, and holds up no descendant.
+ * LSC2. A root or an autonomous node is always a head, and its stalls hold up no descendant.
  * LSC3. No other process takes a replica's path, so calls between the nodes of its subtree need no lease of the replica.
  * LSC4. A node stays in its chain when its session ends, because it may still have old calls.
  * LSC5. A supervised child in another thread or process cannot ask the head, so its supervisor holds back the commands
@@ -139,7 +139,7 @@ export class LeaseChain {
     if (own.localSessions === null) return false;
     const { core, lease } = this.#head().#port;
     if (core.options.onOrphaned === "continue" && own.options.onOrphaned === "continue") return false;
-    if (core.takesOwnEpoch || core.options.supervision.isOfReplica || core.isOver) return false; // LSC2, LSC3
+    if (core.options.supervision.isOfReplica || core.isOver) return false; // LSC3
     const caller = this.#callerOf(call);
     if (caller === null || caller === own.path || pathBelow(core.path, caller) === null) return false;
     return lease.checkCutOff();

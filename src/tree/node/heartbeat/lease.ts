@@ -61,7 +61,7 @@ export class Lease {
   checkCutOff(): boolean {
     const { core, uplink, reporter } = this.#port;
     if (!core.options.transport.connected) return true;
-    if (this.#reconnectingSeq === 0 || uplink?.isOpen !== true) return false;
+    if (this.#reconnectingSeq === 0 || core.takesOwnEpoch || uplink?.isOpen !== true) return false;
     if (this.#reconnectingSeq < Infinity) return true;
     reporter.send({ sequenced: true });
     this.#reconnectingSeq = uplink.channel?.sentSeq ?? 0;

@@ -33,10 +33,6 @@ export class LocalUplink implements Signer {
     this.#broadcasts = sessions.listen(broadcastSubject(transport, core.parentPath ?? ""), broadcast);
   }
 
-  get hasSupervisor(): boolean {
-    return this.#sessions.supervisorOf(this.#core.path) !== undefined;
-  }
-
   get #intervalMs(): number {
     const { heartbeat, failureDetector } = this.#core.options;
     return signIntervalMs(heartbeat, failureDetector.deadMs);
