@@ -92,6 +92,18 @@ it.each([
   expect(new Set(heard.durable)).toEqual(new Set([first.path]));
 });
 
+it("a child's call does not wait behind the watches of its siblings", async () => {
+  const { cluster, world, nodes, call, durable, heard } = await siteWith(20, { host: { concurrency: 4, queueMax: 8 } });
+  for (const node of nodes) {
+    await cluster.settle(call(node));
+    const bills = actors(node).of(durable);
+    bills.until("x", () => false, { timeoutMs: 600_000 }).catch(() => {});
+  }
+  await world.run(65_000);
+  await cluster.settle(call(nodes[0] as Node), 100);
+  expect(heard.durable).toHaveLength(21);
+});
+
 it("a child needs no route of its own, also for a kind with the longest name", async () => {
   const { cluster, world, nodes, host } = await siteWith(2);
   const kind = actorKind("k".repeat(32), createMachine({}));

@@ -8,6 +8,7 @@
  * AR5. So does an attempt at a replica that has died. Either the caller or the root may be the first to know that.
  * AR6. A child with a proxy (`tree/node/machine/family.ts`) gets its listings from the proxy's router, and the proxy makes
  *      its calls in its name. If the proxy may not share its direct route, the child calls by itself, to get its own.
+ *      So it does for a call that the host holds: those of many children would use up the credit of one session.
  */
 import { type HostEntry, ownersOf } from "../../../../machines/actors/hosts.js";
 import { placeShards } from "../../../../machines/actors/placement.js";
@@ -249,7 +250,7 @@ export class Router {
       // A router on the proxy itself sends for a child that may have ended.
       if (via !== undefined && via !== this.runtime) this.#callsItself ||= via.caller.cannotShareRoute(path, command); // AR6
       const reply: Promise<Reply<Value>> =
-        proxy === null || via === undefined || this.#callsItself
+        proxy === null || via === undefined || this.#callsItself || (holdMs > 0 && via !== this.runtime)
           ? inBackground(core, () => caller.call(path, command, sent, options))
           : inBackground(via.core, () => via.caller.callAs(proxy.caller, path, command, sent, options));
       if (holdMs === 0) this.#measure(reply);
