@@ -104,6 +104,17 @@ it("a child's call does not wait behind the watches of its siblings", async () =
   expect(heard.durable).toHaveLength(21);
 });
 
+it("children that may not share a route get their own with their first call", async () => {
+  const { cluster, world, nodes, call, heard } = await siteWith(3, {
+    root: { authorize: () => true, authorizeCacheMs: 60_000 },
+  });
+  await cluster.settle(Promise.all(nodes.map((node) => call(node))));
+  await world.run(1_000);
+  world.kill("shop");
+  await cluster.settle(Promise.all(nodes.map((node) => call(node))), 1_000);
+  expect(heard.durable).toHaveLength(6);
+});
+
 it("a child needs no route of its own, also for a kind with the longest name", async () => {
   const { cluster, world, nodes, host } = await siteWith(2);
   const kind = actorKind("k".repeat(32), createMachine({}));

@@ -249,10 +249,11 @@ export class Router {
       const via = proxy?.router.runtime;
       // A router on the proxy itself sends for a child that may have ended.
       if (via !== undefined && via !== this.runtime) this.#callsItself ||= via.caller.cannotShareRoute(path, command); // AR6
+      const sharer = proxy && { path: proxy.caller, caller: via === this.runtime ? null : caller };
       const reply: Promise<Reply<Value>> =
-        proxy === null || via === undefined || this.#callsItself || (holdMs > 0 && via !== this.runtime)
+        sharer === null || via === undefined || this.#callsItself || (holdMs > 0 && via !== this.runtime)
           ? inBackground(core, () => caller.call(path, command, sent, options))
-          : inBackground(via.core, () => via.caller.callAs(proxy.caller, path, command, sent, options));
+          : inBackground(via.core, () => via.caller.callAs(sharer, path, command, sent, options));
       if (holdMs === 0) this.#measure(reply);
       return reply;
     } catch (error) {

@@ -9,6 +9,7 @@ import type { Children } from "../children/children.js";
 import { toCommandRun } from "../children/command-run.js";
 import type { NodeCore, Phase } from "../core/core.js";
 import type { DirectRoutes } from "../direct/direct-routes.js";
+import type { Sharer } from "../direct/route-tickets.js";
 import type { CommandOptions, CommandOutcome, FanOut, FanOutOptions, RequestOptions } from "../options/calls.js";
 import { assertCommandName } from "../options/commands.js";
 import type { CommandRouter } from "../routing/command-router.js";
@@ -175,14 +176,23 @@ export class Caller implements DispatchPort {
   }
 
   /** Calls in the name of a descendant. That takes a direct route only with a shared ticket. */
-  callAs<Output>(caller: string, path: string, name: string, input: unknown, options: CommandOptions): Promise<Output> {
+  callAs<Output>(sharer: Sharer, path: string, name: string, input: unknown, options: CommandOptions): Promise<Output> {
     return new Promise((resolve: (value: Output) => void, reject) => {
       const id = this.#ids.next();
-      const call = prepareCall(this.core, path, name, input, options, { caller, correlationId: id, hops: 0 });
+      const call = prepareCall(this.core, path, name, input, options, {
+        caller: sharer.path,
+        correlationId: id,
+        hops: 0,
+      });
       this.#requireStarted();
       const taker = new ValuePromise(this, resolve, reject, options.signal);
-      new Dispatch(this, call, this.#port.work.wayTo(path, name), id, taker).startShared(options.signal);
+      new Dispatch(this, call, this.#port.work.wayTo(path, name), id, taker).startShared(sharer, options.signal);
     });
+  }
+
+  /** Takes up the offer of a direct route that an ancestor got for this node, and may not share. */
+  askForTicket(group: string, operation: string): void {
+    if (!this.core.isOver) this.needDirect().needRoute(group)?.askForTicket(operation, null);
   }
 
   /** Whether `callAs` is known to get no direct route, where the descendant itself may get one. */

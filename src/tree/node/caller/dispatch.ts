@@ -16,6 +16,7 @@ import type { OwnCalls } from "../core/own-calls.js";
 import type { DirectCall, RoutableCall } from "../direct/direct-call.js";
 import type { DirectRoutes } from "../direct/direct-routes.js";
 import type { MemberLoss } from "../direct/route-member.js";
+import type { Sharer } from "../direct/route-tickets.js";
 import type { Measured } from "../options/instruments.js";
 import { KEY_HEADER } from "../options/pool-options.js";
 import { beginCall, endCall, withHeaders } from "./measured-calls.js";
@@ -97,7 +98,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   route: RoutableCall["route"] = null;
   directCall: DirectCall | null = null;
   #mayGoDirect = false;
-  isShared = false;
+  sharer: Sharer | null = null;
 
   constructor(port: DispatchPort, content: PreparedCall, to: Destination, id: string, taker: DispatchTaker) {
     this.id = id;
@@ -147,8 +148,8 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   }
 
   /** As `startRoutable`, for a call in the name of a descendant. */
-  startShared(signal?: AbortSignal): void {
-    this.isShared = true;
+  startShared(sharer: Sharer, signal?: AbortSignal): void {
+    this.sharer = sharer;
     this.startRoutable(signal);
   }
 
@@ -188,7 +189,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   settle(outcome: Outcome): void {
     if (this.#isDone) return;
     this.#isUnderWay = false;
-    if (outcome.direct === true && this.#mayGoDirect) this.#port.needDirect().offered(this.#address, this);
+    if (outcome.direct === true && this.#mayGoDirect) this.#port.needDirect().needRoute(this.#address)?.offered(this);
     if (outcome.status === "unknown") this.#mayHaveBegun = true;
     this.#discountReturned();
     this.#crashes += crashesIn(outcome);
@@ -276,7 +277,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   get kind(): string {
     const { name, urgent, idempotent, origin } = this.content;
     const chain = hopsOf(this) === 0 ? "" : `${hopsOf(this)} ${origin?.correlationId}`;
-    return `${name} ${urgent} ${idempotent} ${this.#hasPoolKey} ${this.#mayGoDirect} ${this.isShared} ${chain}`;
+    return `${name} ${urgent} ${idempotent} ${this.#hasPoolKey} ${this.#mayGoDirect} ${this.sharer !== null} ${chain}`;
   }
 
   /** A key leads to its own member, a nested call has its own credit, and a known id needs no room. */

@@ -16,14 +16,14 @@ import type { Destination } from "../routing/way.js";
 import type { CallerSession } from "./caller-session.js";
 import type { MemberLoss, RouteMember } from "./route-member.js";
 import type { RouteMembers } from "./route-members.js";
-import type { RouteTickets } from "./route-tickets.js";
+import type { RouteTickets, Sharer } from "./route-tickets.js";
 
 /** A call that may take a direct route. */
 export interface RoutableCall extends OutgoingCall {
   /** How it was sent last: directly, or through the tree for a reason. Null where no direct route is known. */
   route: "direct" | FallbackReason | null;
-  /** It is made in the name of a descendant, and so needs a shared ticket. */
-  readonly isShared: boolean;
+  /** Set if it is made in the name of a descendant, and so needs a shared ticket. */
+  readonly sharer: Sharer | null;
   /** Set while the route has the call; cancel it there. */
   directCall: DirectCall | null;
   /** Called before an outcome that reports this loss as a crash. */

@@ -13,7 +13,6 @@ import type { NodeCore } from "../core/core.js";
 import type { Executor, Invocation } from "../handlers/executor.js";
 import { isFromAbove } from "../routing/authorization.js";
 import type { Destination } from "../routing/way.js";
-import type { RoutableCall } from "./direct-call.js";
 import { MemberSessions, type MemberSessionsPort } from "./member-sessions.js";
 import { Route, type RoutePort } from "./route.js";
 import { requestedOperation, TicketIssuer, type TicketKey } from "./tickets.js";
@@ -42,16 +41,16 @@ export class DirectRoutes implements RoutePort {
     return this.#routes.get(path);
   }
 
-  /** The answer to a call has offered a direct route to `path`. */
-  offered(path: string, call: RoutableCall): void {
+  /** Call it when an answer has offered a direct route to `path`. Returns null if this node takes none. */
+  needRoute(path: string): Route | null {
     const { core } = this;
-    if (!core.takesDirectRoutes) return;
+    if (!core.takesDirectRoutes) return null;
     const parent = isAmongClients(path) ? rootOf(path) : parentPath(path);
     // These calls pass no other node anyway.
-    if (core.isOver || path === core.path || parent === core.path) return;
+    if (core.isOver || path === core.path || parent === core.path) return null;
     const route = this.#routes.get(path) ?? new Route(this, path, this.#node.work.wayTo(path, TICKET_REQUEST));
     this.#routes.set(path, route);
-    route.offered(call);
+    return route;
   }
 
   /** Whether some calls would succeed without the parent. */

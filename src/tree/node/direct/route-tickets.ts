@@ -3,6 +3,7 @@
  *
  * DK1. A ticket counts from when it was asked for, so it expires here before it does at a member.
  * DK2. A denial withdraws the tickets at once. A tree that does not answer leaves them valid until they expire.
+ * DK3. If a shared ticket is denied, the descendants that waited for it ask for their own, without another call.
  */
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import type { CallContent } from "../../calls/call-entry.js";
@@ -23,8 +24,16 @@ import type { FallbackReason } from "../options/activity.js";
 import type { Destination } from "../routing/way.js";
 import { IDLE_MS, type RouteMember } from "./route-member.js";
 
+/** The descendant in whose name a call is made. */
+export interface Sharer {
+  readonly path: string;
+  /** Null if it never calls by itself. */
+  readonly caller: { askForTicket(group: string, operation: string): void } | null;
+}
+
 export interface RouteTicketsPort {
   readonly core: NodeCore;
+  readonly group: string;
   readonly tree: Destination;
   granted(tickets: RouteTickets, grant: TicketGrant): void;
   /** Calls `renew` at this time. */
@@ -52,6 +61,8 @@ export class RouteTickets {
   readonly #port: RouteTicketsPort;
   /** The newest first, then the last of the issuer before: members that have not met the new issuer take only that. */
   #held: readonly { readonly ticket: Ticket; readonly issuer: string; readonly validUntilMs: number }[] = [];
+  /** The descendants that wait for the answer to the request in flight (DK3). */
+  readonly #sharers = new Set<Sharer["caller"]>();
   #lifetimeMs = 0;
   #dueAtMs = NEVER_MS;
   #askedAtMs = NEVER_MS;
@@ -79,8 +90,11 @@ export class RouteTickets {
   }
 
   /** An answer through the tree has offered a direct route. */
-  offered(nowMs: number): void {
+  offered(nowMs: number, sharer: Sharer | null): void {
     if (nowMs >= this.#dueAtMs) this.#ask(nowMs);
+    if (sharer === null) return;
+    if (this.wasDenied) sharer.caller?.askForTicket(this.#port.group, this.#operation); // DK3
+    else if (this.#isAsking) this.#sharers.add(sharer.caller);
   }
 
   /** Renews a ticket that is due and in use. Returns when to call again. */
@@ -136,6 +150,7 @@ export class RouteTickets {
     if (isTicketGrant(grant) && (grant.shared === true) === this.#isShared) this.#take(grant);
     else if (status === "completed" || code === "FORBIDDEN" || code === "UNKNOWN_COMMAND") this.#denied(outcome); // DK2
     else this.#retryLater();
+    this.#sharers.clear();
     this.#port.wakeAt(this.#dueAtMs);
   }
 
@@ -158,6 +173,7 @@ export class RouteTickets {
     this.#dueAtMs = this.#port.core.now() + RETRY_AFTER_DENIAL_MS;
     this.obstacle = handlerCode === "oldRelease" || handlerCode === "authorizeNotCached" ? handlerCode : "noTicket";
     this.denial = message;
+    for (const caller of this.#sharers) caller?.askForTicket(this.#port.group, this.#operation); // DK3
   }
 
   #retryLater(): void {

@@ -19,7 +19,7 @@ import { DirectCall, type DirectCallPort, type RoutableCall } from "./direct-cal
 import { logFallback } from "./fallback-log.js";
 import { IDLE_MS, type RouteMember } from "./route-member.js";
 import { RouteMembers } from "./route-members.js";
-import { RouteTickets, type RouteTicketsPort } from "./route-tickets.js";
+import { RouteTickets, type RouteTicketsPort, type Sharer } from "./route-tickets.js";
 
 export interface RoutePort extends CallerSessionsPort {
   forget(group: string): void;
@@ -33,8 +33,8 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
   readonly core: NodeCore;
   readonly tree: Destination;
   readonly members: RouteMembers;
+  readonly group: string;
   readonly #port: RoutePort;
-  readonly #group: string;
   readonly #sessions: CallerSessions;
   readonly #operations = new Map<string, RouteTickets>();
   /** The fallback reasons that were logged. */
@@ -46,7 +46,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
     this.core = port.core;
     this.tree = tree;
     this.#port = port;
-    this.#group = group;
+    this.group = group;
     this.#sessions = new CallerSessions(port, group);
     this.members = new RouteMembers(port.core, group, this.#sessions, () => this.wakeAt(this.core.now()));
     this.#alarm.coverUntil(port.core.now() + TIDY_INTERVAL_MS);
@@ -71,7 +71,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
 
   /** Takes a call. Returns false if its caller is to send it through the tree. */
   submit(call: RoutableCall): boolean {
-    const name = ticketNameOf(call);
+    const name = ticketNameOf(call.content.name, call.sharer);
     const tickets = this.#operations.get(name);
     if (tickets === undefined && isReservedName(name)) return false;
     const pinned = pinnedReason(call);
@@ -86,19 +86,22 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
 
   /** An answer through the tree has offered a direct route for this call's operation. */
   offered(call: RoutableCall): void {
-    const name = ticketNameOf(call);
     call.route ??= pinnedReason(call) ?? "noTicket";
-    if (pinnedReason(call) !== null) return;
+    if (pinnedReason(call) === null) this.askForTicket(call.content.name, call.sharer);
+  }
+
+  askForTicket(operation: string, sharer: Sharer | null): void {
+    const name = ticketNameOf(operation, sharer);
     if (!this.#operations.has(name) && this.#operations.size < OPERATIONS_MAX) {
-      this.#operations.set(name, new RouteTickets(this, call.content.name, call));
+      this.#operations.set(name, new RouteTickets(this, operation, { isShared: sharer !== null }));
     }
-    this.#operations.get(name)?.offered(this.core.now());
+    this.#operations.get(name)?.offered(this.core.now(), sharer);
   }
 
   granted(tickets: RouteTickets, { list, published, spare }: TicketGrant): void {
     const { transport } = this.core.options;
     if (published) {
-      this.#lists ??= transport.subscribe(membersSubject(transport, this.#group), (bytes) => this.#receiveList(bytes));
+      this.#lists ??= transport.subscribe(membersSubject(transport, this.group), (bytes) => this.#receiveList(bytes));
     }
     this.members.spare = spare;
     this.members.update(list, "ticket");
@@ -111,8 +114,8 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
     if (this.#logged.has(reason)) return;
     this.#logged.add(reason);
     const { name } = call.content;
-    const denial = this.#operations.get(ticketNameOf(call))?.denial ?? "";
-    logFallback(this.core, { target: this.#group, name, reason }, denial);
+    const denial = this.#operations.get(ticketNameOf(name, call.sharer))?.denial ?? "";
+    logFallback(this.core, { target: this.group, name, reason }, denial);
   }
 
   connectionChanged(connected: boolean): void {
@@ -139,7 +142,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
   }
 
   close(why: string): void {
-    this.#port.forget(this.#group);
+    this.#port.forget(this.group);
     this.#operations.clear();
     this.#alarm.stop();
     this.#sessions.close(why);
@@ -171,7 +174,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
 
   #receiveList(bytes: Uint8Array): void {
     const list = decodeOrNull(bytes);
-    if (!isMemberList(list)) return this.core.drop(this.#group, "bad member list");
+    if (!isMemberList(list)) return this.core.drop(this.group, "bad member list");
     this.members.update(list, "published");
     this.#followIssuer();
   }
@@ -184,8 +187,8 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
   }
 }
 
-function ticketNameOf({ isShared, content: { name } }: RoutableCall): string {
-  return isShared ? sharedTicketName(name) : name;
+function ticketNameOf(operation: string, sharer: Sharer | null): string {
+  return sharer === null ? operation : sharedTicketName(operation);
 }
 
 /** Only the pool deduplicates across members, and only the tree knows the versions of its documents. */
