@@ -135,6 +135,14 @@ describe("the name of a kind", () => {
     expect(heard.live).toEqual([0, 1, 2]);
   });
 
+  it.each([true, false])("keeps its place among the events of one step, with deferActions %s", async (deferActions) => {
+    const { add, tell, heard, live } = await tree();
+    const actions = [live, "socket", live, "socket"].map((kind, n) => sendToActor(kind, "x", { type: "note", n }));
+    await add("site", { machine: sender(...actions), machineOptions: { deferActions } });
+    await tell("shop.site", "go");
+    expect(heard.live).toEqual([0, 1, 2, 3]);
+  });
+
   it("still means the live kind if the root was away at the first event", async () => {
     const { add, world, heard, logged } = await tree();
     const site = await add("site", { machine: sender(sendToActor("socket", "x", note)) });
