@@ -109,6 +109,8 @@ export class Model {
         return this.#endChild(happening);
       case "finishParent":
         this.parent.finishedMs = happening.atMs;
+        this.#iteration.listRunsMax++; // Rule 9
+        if (this.#setup.isInline) this.#iteration.hasNewArray = true;
         return;
       case "stopParent":
         this.parent.stoppedMs = happening.atMs;
