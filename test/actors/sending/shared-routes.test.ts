@@ -92,6 +92,29 @@ it.each([
   expect(new Set(heard.durable)).toEqual(new Set([first.path]));
 });
 
+it("a child's call does not wait behind the watches of its siblings", async () => {
+  const { cluster, world, nodes, call, durable, heard } = await siteWith(20, { host: { concurrency: 4, queueMax: 8 } });
+  for (const node of nodes) {
+    await cluster.settle(call(node));
+    const bills = actors(node).of(durable);
+    bills.until("x", () => false, { timeoutMs: 600_000 }).catch(() => {});
+  }
+  await world.run(65_000);
+  await cluster.settle(call(nodes[0] as Node), 100);
+  expect(heard.durable).toHaveLength(21);
+});
+
+it("children that may not share a route get their own with their first call", async () => {
+  const { cluster, world, nodes, call, heard } = await siteWith(3, {
+    root: { authorize: () => true, authorizeCacheMs: 60_000 },
+  });
+  await cluster.settle(Promise.all(nodes.map((node) => call(node))));
+  await world.run(1_000);
+  world.kill("shop");
+  await cluster.settle(Promise.all(nodes.map((node) => call(node))), 1_000);
+  expect(heard.durable).toHaveLength(6);
+});
+
 it("a child needs no route of its own, also for a kind with the longest name", async () => {
   const { cluster, world, nodes, host } = await siteWith(2);
   const kind = actorKind("k".repeat(32), createMachine({}));
