@@ -1,6 +1,6 @@
 /** Which child of a changing list gets an event or a call, and when a child starts. */
 import { describe, expect, it } from "vitest";
-import { type AnyEventObject, createMachine, sendParent } from "xstate";
+import { type AnyEventObject, assign, createMachine, sendParent } from "xstate";
 import { createNode, machineAt, type MachineOptions, nodeChildren, nodeOf } from "../../../src/index.js";
 import { puppet, stage } from "./stage.js";
 
@@ -463,6 +463,25 @@ describe("a list that is not known yet", () => {
     expect(lives).toEqual([]);
     await list(named("a"));
     expect(lives).toEqual(["start a", "ping a"]);
+  });
+});
+
+describe("a final step", () => {
+  it.each([
+    ["cancels the unstarted children that it takes off the list", named("c"), ["ping a", "start a", "start c"]],
+    ["keeps the list if it gives none", undefined, ["ping a", "start a", "start b", "start c"]],
+  ])("%s", async (_, last, expected) => {
+    const finish = { target: "over", actions: assign({ list: last }) };
+    const states = { on: { on: { finish } }, over: { type: "final" } };
+    const machine = createMachine({ ...puppet({ list: named("a") }).config, initial: "on", states } as never);
+    const { lives, steps } = await lister({}, machine);
+    await steps([
+      { context: { list: named("a", "b", "c") }, ...PING },
+      { ...PING, to: "b" },
+      { ...PING, to: "c" },
+      { type: "finish" },
+    ]);
+    expect(lives.filter((line) => !/ping [bc]/.test(line)).toSorted()).toEqual(expected);
   });
 });
 
