@@ -1,6 +1,6 @@
 /** `sendToActor` and `sendToNode` in machines that are not stored. */
 import { describe, expect, it } from "vitest";
-import { assign, createMachine, enqueueActions } from "xstate";
+import { type AnyActorRef, assign, createMachine, enqueueActions } from "xstate";
 import { actorKind, actors } from "../../../src/actors.js";
 import { durableKindNames } from "../../../src/actors/kind/actor-kind.js";
 import { liveActors } from "../../../src/actors/live/live.js";
@@ -8,6 +8,7 @@ import { liveKind, sendToActor } from "../../../src/app.js";
 import { createNode, machineAt, sendToNode } from "../../../src/index.js";
 import { testApp } from "../../../src/testing/index.js";
 import { Fleet } from "../../app/singleton-fleet.js";
+import { puppet } from "../../tree/machine-node/stage.js";
 import { range } from "../cluster/kit.js";
 import { quiet } from "../live/kit.js";
 import { CREATE, note, receivers, sender, tree } from "./kit.js";
@@ -196,6 +197,37 @@ describe("a live receiver", () => {
   it("cannot be created by a message", () => {
     expect(() => sendToActor(receivers().live, "x", { type: "note" }, CREATE)).toThrow("options.create");
   });
+});
+
+it("gives the early events of a node's machine and of its actors to no successor of the first listed child", async () => {
+  const { add, cluster, world } = await tree();
+  const heard: string[] = [];
+  let own: AnyActorRef | undefined;
+  const list = (args: string) => own?.send({ type: "step", context: { list: [{ id: "a", args }] } });
+  const child = createMachine({
+    context: ({ input }) => ({ name: String(input) }),
+    on: { note: { actions: ({ context, event }) => void heard.push(`${event["n"]} to ${context["name"]}`) } },
+  });
+  const site = await add("site", {
+    machine: createMachine({
+      ...puppet({ list: null }).config,
+      entry: ({ self }: { self: AnyActorRef }) => (own = self),
+    } as never),
+    machineOptions: { children: ({ context }: { context: { list: unknown } }) => context.list },
+    supervision: { template: { machine: child } },
+  });
+  const actor = await cluster.settle(
+    liveActors(site)
+      .of(liveKind("caller", sender(sendToNode("a", note))))
+      .start("x"),
+  );
+  own?.send({ type: "step", to: "a", events: [{ type: "note", n: "machine" }] });
+  await cluster.settle(actor.send({ type: "go", n: "actor" }));
+  await world.run(100);
+  list("first");
+  site.clock.defer(() => list("second"));
+  await world.run(3_000);
+  expect(heard.toSorted()).toEqual(["actor to first", "machine to first"]);
 });
 
 it("delivers a burst of 12,000 events from a replica's actors to one node", async () => {
