@@ -2,6 +2,9 @@
 import type { AnyStateMachine, ContextFrom, OutputFrom, SnapshotFrom, StateValue } from "xstate";
 import { isReservedType } from "../protocol/machine-events.js";
 
+/** Of the `machineState` in a row of the tree view. */
+export const STATE_LENGTH_MAX = 100;
+
 /** A machine's snapshot as plain data. */
 export interface MachineView<Machine extends AnyStateMachine = AnyStateMachine> {
   /** The active state, as in XState: `"idle"`, or `{ paid: "shipped" }` for a nested state. */

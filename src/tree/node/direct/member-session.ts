@@ -12,6 +12,7 @@ import { idWithin } from "../../calls/call-ids.js";
 import { type Call, type CallSink, type Outcome, refused } from "../../calls/call.js";
 import { isShareable, sharedTicketName } from "../../protocol/direct.js";
 import type { CommandRun, Frame, Message, Ticket, UnknownMessage } from "../../protocol/messages.js";
+import { pathBelow } from "../../protocol/path.js";
 import { rememberLatest } from "../../../base/remember-latest.js";
 import { Channel, type ChannelPort } from "../../session/channel.js";
 import type { FrameLetter } from "../../session/frame-letter.js";
@@ -196,7 +197,7 @@ export class MemberSession implements ChannelPort {
   /** The descendant in whose name the caller calls; null if it calls in its own (DS2). */
   #descendantOf({ name, origin }: CommandRun): string | null {
     const named = origin?.caller ?? null;
-    if (named === null || !named.startsWith(`${this.connection.caller}.`)) return null;
+    if (named === null || !pathBelow(this.connection.caller, named)) return null;
     return isShareable(name) && this.#tickets.has(sharedTicketName(name)) ? named : null;
   }
 
