@@ -24,8 +24,8 @@ const SHARED: Readonly<Record<string, string>> = {
   "NATS flags": CONNECTION_HELP,
 };
 
-/** The commands that change stored data, and `serve`, whose settings other pages cite. The page has their whole help. */
-const IN_FULL = new Set(["actor", "task", "run", "schedule", "migrate", "backup", "restore", "serve"]);
+/** The commands whose rules or settings no guide explains. The page has their whole help. */
+const IN_FULL = new Set(["migrate",  "serve"]);
 /** The page states these once, for all commands. */
 const USUAL_EXIT_CODES = /^Exit codes: 0 done, 1 failed(?: or rejected)?, 2 bad arguments\.$/m;
 

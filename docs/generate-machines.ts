@@ -11,13 +11,9 @@ import { writeOrCheck } from "./generated-page.js";
 
 // The tables
 
-function stateTable({ states, initial }: Statechart): string {
-  const rows = states.map(({ name, isFinal, description }) => [
-    code(name),
-    name === initial ? "initial" : isFinal ? "final" : "",
-    description,
-  ]);
-  return table(["State", "Type", "Meaning"], rows);
+function stateTable({ states }: Statechart): string {
+  const rows = states.map(({ name, description }) => [code(name), description]);
+  return table(["State", "Meaning"], rows);
 }
 
 /** Columns that are empty for the whole machine are left out. */
@@ -89,14 +85,22 @@ from the XState charts in the source code. The runtime uses those charts in thre
   them.
 - The other charts are compiled to lookup tables, which the runtime consults.
 
-An arrow is labelled \`event [guard] / actions\`. Several lines on one arrow are separate transitions between the same two
-states. \`always\` marks a transition that needs no event and is tried after every event. \`after x\` marks a transition
+An arrow is labelled with its events, and the table below each diagram has the guards and actions of the
+transitions. \`always\` marks a transition that needs no event and is tried after every event. \`after x\` marks a transition
 that is taken once the machine has stayed in the state for the delay \`x\`. If several transitions match an event, the
 machine takes the first one in the table whose guard is true. Transitions that stay in the same state appear only in the
 tables.
 
 The [glossary](glossary.md) explains the terms in the descriptions. \`fractal-tree machines export\` writes the charts as
 JSON, Mermaid or SVG.`;
+
+/** The arrows name only their events, because the table below them has the guards and actions. */
+function diagram(chart: Statechart): string {
+  const arrows = new Map(
+    chart.transitions.map((each) => [`${each.from} ${each.event} ${each.to}`, { ...each, guard: null, actions: [] }]),
+  );
+  return toMermaid({ ...chart, transitions: [...arrows.values()] });
+}
 
 function section(file: string, machine: AnyStateMachine): string {
   const chart = statechartOf(machine);
@@ -105,7 +109,7 @@ function section(file: string, machine: AnyStateMachine): string {
 ${machine.root.description ?? ""} Source: \`${file}\`.
 
 \`\`\`mermaid
-${toMermaid(chart)}
+${diagram(chart)}
 \`\`\`
 
 ${stateTable(chart)}
