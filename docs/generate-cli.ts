@@ -25,7 +25,7 @@ const SHARED: Readonly<Record<string, string>> = {
 };
 
 /** The commands whose rules or settings no guide explains. The page has their whole help. */
-const IN_FULL = new Set(["migrate",  "serve"]);
+const IN_FULL = new Set(["migrate", "serve"]);
 /** The page states these once, for all commands. */
 const USUAL_EXIT_CODES = /^Exit codes: 0 done, 1 failed(?: or rejected)?, 2 bad arguments\.$/m;
 
