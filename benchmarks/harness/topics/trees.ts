@@ -27,6 +27,10 @@ function ofFanOut(label: string, reading: string, place = "over NATS"): Figure {
 const FIXED = { "fixed intervals": "fixed, two may" };
 const IDLE_PARENT = "idle parent of 10,000 children over NATS";
 
+function ofService(label: string, reading: string): Figure {
+  return compared(label, "this build", reading, { twin: "plain", "0.10.0": "other build" });
+}
+
 export const TREES: Topic = {
   title: "Failure detection and large trees",
   benchmarks: [
@@ -41,7 +45,6 @@ export const TREES: Topic = {
         ofChildren("The same among 100,000", "start", "100,000"),
         ofChildren("Heap of a child", "heap"),
         ofChildren("Restart of a child", "restart"),
-        ofChildren("Adding and removing a child", "add and remove"),
         ofChildren("Stop of a child with its supervisor", "stop"),
         ofChildren("Call to a child", "call"),
         ofMachineNodes("Start of a child with a machine", "start"),
@@ -52,6 +55,18 @@ export const TREES: Topic = {
           "Longest block of the event loop while 10,000 listed children start, which takes 18 s",
           "one list, 10,000 children, longest block",
         ],
+      ],
+    },
+    {
+      name: "service",
+      answer: "Several times as much as its unsupervised twin on plain XState and nats.js.",
+      method:
+        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. All variants run at once, and CPU time includes the server's.",
+      figures: [
+        ofService("CPU of the service", "whole service, CPU"),
+        ofService("An event", "an event, messages"),
+        ofService("An idle child, each second", "an idle child's second, CPU"),
+        ofService("A listed child's heap, without NATS", "a listed child, heap"),
       ],
     },
     {
