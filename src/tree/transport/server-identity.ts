@@ -7,7 +7,7 @@ import { checkServerIdentity, type ConnectionOptions } from "node:tls";
 import type { Address } from "./failed-attempts.js";
 
 /** The addresses at which a connection stays on this machine. */
-const LOCAL_ADDRESS = /^(?:127\.|0\.0\.0\.0$|::1?$)/;
+const LOCAL_ADDRESS = /^(?:127\.|::ffff:7f[\da-f]{2}:|0\.0\.0\.0$|::1?$)/;
 
 export interface DialledAddress extends Address {
   /** The cluster has announced it. */
