@@ -2,6 +2,7 @@
  * Watches that nobody is declared dead who could have been heard: only a stall of its own that is longer than what is
  * forgiven, or a broken connection, makes a living child dead. The parent's own stalls are no excuse.
  */
+import { isAvailableState } from "../../../machines/node/available.js";
 import { forgivenStallMs } from "../../../machines/node/failure-detector.js";
 import type { ChildChange, StateChange } from "../../tree/node/core/events.js";
 import { isLiving, pausedMs, type SimulatedProcess } from "./process.js";
@@ -56,7 +57,7 @@ export class FalseDeathWatch {
 
   #judge(parent: SimulatedProcess, { id, epoch }: ChildChange, started: ReadonlySet<string>): void {
     const { node, path, name } = parent;
-    if (!isLiving(parent) || (node.state !== "SYNCHRONIZED" && node.state !== "DEGRADED")) return;
+    if (!isLiving(parent) || !isAvailableState(node.state)) return;
     const isIt = (child: SimulatedProcess): boolean => child.path === `${path}.${id}` && child.node.epoch === epoch;
     const child = this.#tree.everyone().findLast(isIt);
     if (child === undefined || this.#isExplained(parent, child)) return;

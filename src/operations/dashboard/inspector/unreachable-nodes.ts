@@ -3,6 +3,7 @@
  * restarts. This module keeps such nodes on the page. A node has stopped only if a parent that knew it has dropped it,
  * or if it does not return in time.
  */
+import { isAvailableState } from "../../../../machines/node/available.js";
 import type { TreeRow, TreeView } from "../../../tree/node/view/tree-view.js";
 import { parentPath } from "../../../tree/protocol/path.js";
 
@@ -55,7 +56,7 @@ export class UnreachableNodes {
 }
 
 function isServing({ link, state, draining }: TreeRow): boolean {
-  return link === "alive" && !draining && (state === "SYNCHRONIZED" || state === "DEGRADED");
+  return link === "alive" && !draining && isAvailableState(state);
 }
 
 function asUnreachable(row: TreeRow): TreeRow {

@@ -2,6 +2,7 @@
  * Finds what only a node's detail shows: an overload, abandoned handlers that still run, handlers that hold the slots
  * which they wait for, and children whose requests `confine` has rejected.
  */
+import { isAvailableState } from "../../../../machines/node/available.js";
 import { describeHandler } from "../../../tree/node/core/abandoned-handlers.js";
 import { describeHeldSlots, type HeldSlots, remedyForHeldSlots } from "../../../tree/node/core/held-slots.js";
 import { type NodeDetail, nodeOperations } from "../../../tree/node/operating/node-operations.js";
@@ -38,7 +39,7 @@ export async function findHeldSlots(source: Source): Promise<readonly HeldSlots[
 }
 
 async function findAll(source: Source): Promise<readonly Finding[]> {
-  const rows = (await source.rows()).filter(({ state }) => state === "SYNCHRONIZED" || state === "DEGRADED");
+  const rows = (await source.rows()).filter(({ state }) => isAvailableState(state));
   const keptMs = NODE_KEPT_MS * Math.min(rows.length, NODES_MAX);
   const found = await source.memo.keep(
     "abandoned handlers",

@@ -9,6 +9,7 @@
  * CRU3. An event is taken only from the present run, and only after the events of its predecessor have been answered. The
  *       older process of a handover is an exception, because it finishes its work beside the newer one.
  */
+import { isAvailableState } from "../../../../machines/node/available.js";
 import { isDeepStrictEqual } from "node:util";
 import { type Outcome, refused } from "../../calls/call.js";
 import { isAmongClients } from "../../protocol/client-path.js";
@@ -177,7 +178,7 @@ function isReady(run: ChildRun): boolean {
   const { link } = run;
   if (!link.isAttached || !link.hasReported || link.report === null) return false;
   const { state, reasons, machineRestarts = 0 } = link.report;
-  const isAvailable = STATES[state] === "SYNCHRONIZED" || STATES[state] === "DEGRADED";
+  const isAvailable = isAvailableState(STATES[state]);
   if (!isAvailable || machineRestarts !== run.restarts || (reasons & REASON_FIRST_STEP) !== 0) return false;
   return (reasons & REASON_HAS_STATE) === 0 || hasOwnState(run); // CRU2
 }

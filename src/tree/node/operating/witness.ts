@@ -1,4 +1,5 @@
 /** Which of the things that a node sees are incidents. A parent tells of its children; only a root tells of itself. */
+import { isAvailableState } from "../../../../machines/node/available.js";
 import { isFailure } from "../../../../machines/supervision/supervised-child.js";
 import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
 import type { IncidentKind } from "../../protocol/incident.js";
@@ -39,7 +40,7 @@ export function witnessDecision(node: OperatedNode, link: ChildLink, decided: Su
 
 export function witnessRootState(root: OperatedNode, { state, failure }: StateChange): void {
   if (state === "FAILED") troubled(root, root.core, "failure", `failed: ${failure}`);
-  if (state === "SYNCHRONIZED" || state === "DEGRADED") recovered(root, root.core);
+  if (isAvailableState(state)) recovered(root, root.core);
 }
 
 export function witnessRootConnection(root: OperatedNode, { connected }: { readonly connected: boolean }): void {
