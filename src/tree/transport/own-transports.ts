@@ -2,14 +2,13 @@
  * Tells the library's own transports from those that a user has written or wrapped. Only the former may be bypassed within
  * a thread, because a user's transport may count, record or drop messages.
  */
-import type { Transport } from "./transport.js";
 
 type Methods = Readonly<Record<"publish" | "subscribe", unknown>>;
 
 const originals = new WeakMap<Methods, Methods>();
 
-export function markAsOwn(transport: Transport): void {
-  const { publish, subscribe }: Methods = transport;
+export function markAsOwn(transport: Methods): void {
+  const { publish, subscribe } = transport;
   originals.set(transport, { publish, subscribe });
 }
 
