@@ -2,7 +2,7 @@
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { beforeAll, expect, it } from "vitest";
 import { startApp } from "../../src/app.js";
-import { downSubject } from "../../src/tree/protocol/subjects.js";
+import { downSubject, upSubject } from "../../src/tree/protocol/subjects.js";
 import { recorder } from "../app/shop.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
@@ -26,18 +26,22 @@ beforeAll(async () => {
 const optionsOf = (name: string) => ({ name, nats, failoverMs: 3_000, logger: recorder().logger });
 
 it.for(["postgres", "jetstream"])(
-  "on %s, the root's answers reach a watcher, and its pool without NATS",
+  "on %s, the root's answers reach its pool without NATS, and a watcher hears that pool",
   async (name) => {
     await using app = await startApp({
       ...optionsOf(name),
       storage: name === "postgres" ? postgres.connectionString : name,
     });
-    const watch = observer.subscribe(downSubject({ namespace: "*", tree: name }, `${name}.replicas`), { max: 1 });
+    const names = { namespace: "*", tree: name };
+    const answers = observer.subscribe(downSubject(names, `${name}.replicas`));
     await observer.flush();
     await app.store.put("open", true);
     let subject = "";
-    for await (const message of watch) subject = message.subject;
-    await expect(observer.request(subject)).rejects.toThrow("no responders");
+    for await (const sign of observer.subscribe(upSubject(names, `${name}.replicas`), { max: 1 }))
+      subject = sign.subject;
+    expect(answers.getReceived()).toBe(0);
+    answers.unsubscribe();
+    await expect(observer.request(subject.replace(".up.", ".down."))).rejects.toThrow("no responders");
   },
 );
 
