@@ -94,6 +94,7 @@ describe("a crash", () => {
   it("may lose the events on their way, and the failure shows which", async () => {
     const failure = await failureOf(copying((file) => assert.notEqual(file[0], 2)));
     expect(failure).toMatch(/top\.copy crashes, which loses line { number: 1 } for top\.copy/);
+    expect(failure).toMatch(/\d\. top\.copy restarts →/);
   });
 
   it("never repeats or reorders an event, and the search ends", async () => {
