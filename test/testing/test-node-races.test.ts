@@ -62,6 +62,10 @@ describe("an answer that crosses a repeated request", () => {
     expect(await failureOf(run(false, { ...RACES, replay: failure }, isListed))).toBe(failure);
   });
 
+  it("is shown without a needless timer, although that changes which events arrive together", async () => {
+    expect((await failureOf(run(false, RACES))).match(/after 2 s/g)).toHaveLength(1);
+  });
+
   it("passes without races, where its handler is untaken", async () => {
     expect(await failureOf(run(false, {}))).toBe("");
     expect((await run(true, {})).untaken).toHaveLength(2);
