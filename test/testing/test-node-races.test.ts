@@ -121,6 +121,55 @@ describe("a crash", () => {
   });
 });
 
+describe("a protocol with many rounds", () => {
+  const worker = createMachine({
+    on: {
+      ask: {
+        actions: sendParent(({ event }: { event: AnyEventObject }) => ({ type: "answer", round: event["round"] })),
+      },
+    },
+  });
+  const asker = createMachine({
+    context: { round: 0, answered: 0, answers: 0 },
+    initial: "idle",
+    states: {
+      idle: { on: { next: { target: "asking", actions: assign({ round: ({ context }) => context.round + 1 }) } } },
+      asking: {
+        entry: sendToNode("worker", ({ context }) => ({ type: "ask", round: context.round })),
+        after: { 1_000: "idle" },
+        on: {
+          answer: {
+            target: "idle",
+            actions: assign(({ context, event }) => ({ answered: event["round"], answers: context.answers + 1 })),
+          },
+        },
+      },
+    },
+  });
+  const create = tree({ machine: asker, children: [{ id: "worker", machine: worker }] });
+  const check: Check = (_, { view: { context }, before }): void => {
+    const isStale = context.answers !== before?.context.answers && context.answered !== context.round;
+    assert.ok(!isStale || context.answers < 8, "a stale answer");
+  };
+  const options = { ...RACES, events: [{ type: "next" }], check, maxSteps: 300 };
+
+  it("fails for a stale answer that does harm only after seven others, and replays that", async () => {
+    const failure = await failureOf(testNode(create, options));
+    expect(failure).toContain("a stale answer");
+    expect(await failureOf(testNode(create, { ...options, replay: failure }))).toBe(failure);
+  });
+
+  it("takes the same steps each time, and stays within its budget", async () => {
+    const seen: unknown[][] = [[], []];
+    for (const contexts of seen) {
+      const note: Check = (_, { view }) => contexts.push(view.context);
+      expect((await testNode(create, { ...options, maxSteps: 60, check: note })).isComplete).toBe(false);
+      expect(contexts.length).toBeLessThanOrEqual(3.5 * 60);
+    }
+    expect(seen[0]).toEqual(seen[1]);
+  });
+});
+
 it("lets time pass between the steps of a single machine, which is always settled", async () => {
   const machine = createMachine({
     initial: "open",
@@ -193,7 +242,7 @@ it.each([1, 2, 3])(
     const report = await testNode(create, {
       ...RACES,
       seed,
-      maxSteps: 250,
+      maxSteps: 200,
       events: [{ type: "go" }, { type: "cancel" }],
       documents: [1],
       invocations: { work: [{ output: undefined }] },
