@@ -62,6 +62,10 @@ describe("an answer that crosses a repeated request", () => {
     expect(await failureOf(run(false, { ...RACES, replay: failure }, isListed))).toBe(failure);
   });
 
+  it("is shown without a needless timer, although that changes which events arrive together", async () => {
+    expect((await failureOf(run(false, RACES))).match(/after 2 s/g)).toHaveLength(1);
+  });
+
   it("passes without races, where its handler is untaken", async () => {
     expect(await failureOf(run(false, {}))).toBe("");
     expect((await run(true, {})).untaken).toHaveLength(2);
@@ -94,6 +98,7 @@ describe("a crash", () => {
   it("may lose the events on their way, and the failure shows which", async () => {
     const failure = await failureOf(copying((file) => assert.notEqual(file[0], 2)));
     expect(failure).toMatch(/top\.copy crashes, which loses line { number: 1 } for top\.copy/);
+    expect(failure).toMatch(/\d\. top\.copy restarts →/);
   });
 
   it("never repeats or reorders an event, and the search ends", async () => {
@@ -113,6 +118,55 @@ describe("a crash", () => {
     };
     await copying(note, { thresholds: { degraded: { count: 2 }, failed: { count: 3 } } });
     expect([...seen]).toEqual(expect.arrayContaining(["false false", "false true", "true true"]));
+  });
+});
+
+describe("a protocol with many rounds", () => {
+  const worker = createMachine({
+    on: {
+      ask: {
+        actions: sendParent(({ event }: { event: AnyEventObject }) => ({ type: "answer", round: event["round"] })),
+      },
+    },
+  });
+  const asker = createMachine({
+    context: { round: 0, answered: 0, answers: 0 },
+    initial: "idle",
+    states: {
+      idle: { on: { next: { target: "asking", actions: assign({ round: ({ context }) => context.round + 1 }) } } },
+      asking: {
+        entry: sendToNode("worker", ({ context }) => ({ type: "ask", round: context.round })),
+        after: { 1_000: "idle" },
+        on: {
+          answer: {
+            target: "idle",
+            actions: assign(({ context, event }) => ({ answered: event["round"], answers: context.answers + 1 })),
+          },
+        },
+      },
+    },
+  });
+  const create = tree({ machine: asker, children: [{ id: "worker", machine: worker }] });
+  const check: Check = (_, { view: { context }, before }): void => {
+    const isStale = context.answers !== before?.context.answers && context.answered !== context.round;
+    assert.ok(!isStale || context.answers < 8, "a stale answer");
+  };
+  const options = { ...RACES, events: [{ type: "next" }], check, maxSteps: 300 };
+
+  it("fails for a stale answer that does harm only after seven others, and replays that", async () => {
+    const failure = await failureOf(testNode(create, options));
+    expect(failure).toContain("a stale answer");
+    expect(await failureOf(testNode(create, { ...options, replay: failure }))).toBe(failure);
+  });
+
+  it("takes the same steps each time, and stays within its budget", async () => {
+    const seen: unknown[][] = [[], []];
+    for (const contexts of seen) {
+      const note: Check = (_, { view }) => contexts.push(view.context);
+      expect((await testNode(create, { ...options, maxSteps: 60, check: note })).isComplete).toBe(false);
+      expect(contexts.length).toBeLessThanOrEqual(3.5 * 60);
+    }
+    expect(seen[0]).toEqual(seen[1]);
   });
 });
 
@@ -188,7 +242,7 @@ it.each([1, 2, 3])(
     const report = await testNode(create, {
       ...RACES,
       seed,
-      maxSteps: 250,
+      maxSteps: 200,
       events: [{ type: "go" }, { type: "cancel" }],
       documents: [1],
       invocations: { work: [{ output: undefined }] },
