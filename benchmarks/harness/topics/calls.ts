@@ -59,16 +59,20 @@ export const CALLS: Topic = {
     },
     {
       name: "soak",
-      answer:
-        "Yes, for 36 seconds. The margin is small: an unsaved run at 77,000 calls a second fell one second behind before it caught up.",
-      method: "Each run has nine slices.",
+      answer: "Yes, for 36 seconds.",
+      method: "Each run has nine slices, with no forced garbage collection between them.",
       figures: [
         ["Calls", "rate", { peak: "peak rate" }],
         ["Calls lost", "lost commands"],
         ["p50 in the slowest slice", "highest p50 of any slice"],
         ["Latency, p99", "p99"],
         ["Growth of p50 from the first third to the last", "p50, last third of first"],
-        ["The same for the caller's heap", "heap of the caller, last third of first"],
+        ["Growth of the caller's heap", "heap of the caller, end against start"],
+        [
+          "CPU for a call just after a forced collection",
+          "burst after a forced collection, CPU for a call",
+          { before: "burst before a forced collection, CPU for a call" },
+        ],
       ],
     },
     {
