@@ -37,7 +37,7 @@ export const TREES: Topic = {
     {
       name: "supervision",
       answer:
-        "Far more than in OTP: 4 to 11 times the memory, and 5 to 95 times the CPU time. The highest figures are those of children with a machine. A child costs no more among 100,000.",
+        "Far more than in OTP: 4 to 10 times the memory, and 4 to 96 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000.",
       method:
         "The children run in their supervisor's process, and have no machine unless a row says so. OTP runs `gen_server`s on one scheduler. XState's `spawn` supervises nothing. Times are the CPU time of the whole process.",
       figures: [
@@ -52,14 +52,14 @@ export const TREES: Topic = {
         ofMachineNodes("Its heap after 120 events", "heap after 120 events"),
         ofMachineNodes("An event from its parent's machine", "sendToNode to each"),
         [
-          "Longest block of the event loop while 10,000 listed children start, which takes 18 s",
+          "Longest block of the event loop while 10,000 listed children start, which takes 6 s",
           "one list, 10,000 children, longest block",
         ],
       ],
     },
     {
       name: "service",
-      answer: "Several times as much as its unsupervised twin on plain XState and nats.js.",
+      answer: "About four times as much as its unsupervised twin on plain XState and nats.js.",
       method:
         "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. All variants run at once, and CPU time includes the server's.",
       figures: [
