@@ -75,7 +75,8 @@ async function coordinate(killAt?: string): Promise<void> {
   interrupted.signal.throwIfAborted();
   // Detached, so that Ctrl-C reaches only this process, which then cleans up.
   const child = fork(fileURLToPath(import.meta.resolve("./coordinator.js")), [folder], {
-    env,
+    // A killed process cannot remove its temporary files, so they go where this one cleans up.
+    env: { ...env, TMPDIR: folder },
     detached: true,
     stdio: ["ignore", "pipe", "inherit", "ipc"],
   });
