@@ -29,7 +29,7 @@ const CRASH_SHARE = 0.4;
 /** The chance of a deviation where the possible ones have their usual weight. */
 const DEVIATION_CHANCE = 0.08;
 /** The share of the latest step in the moving average of that weight. */
-const SMOOTHING = 0.03;
+const LATEST_STEP_SHARE = 0.03;
 
 type Mode = "crashes" | "delays";
 
@@ -116,7 +116,7 @@ export class RaceWalks {
     const normal = steps.filter(({ step }) => step.isDeviation !== true);
     if (deviations.length === 0 || normal.length === 0) return this.#draw(steps);
     const weight = totalOf(deviations);
-    const usual = (1 - SMOOTHING) * (this.#usualWeights.get(mode) ?? weight) + SMOOTHING * weight;
+    const usual = (1 - LATEST_STEP_SHARE) * (this.#usualWeights.get(mode) ?? weight) + LATEST_STEP_SHARE * weight;
     this.#usualWeights.set(mode, usual);
     return this.#draw(this.#random() < (DEVIATION_CHANCE * weight) / usual ? deviations : normal);
   }
