@@ -1,10 +1,12 @@
-/** The messages of `sendToActor` that a node has in flight. They delay its stop briefly, so that the last ones arrive. */
+/** The messages of `sendToActor` that a node has in flight. They delay its end briefly, so that the last ones arrive. */
 import { atMost } from "../../base/async/sleep.js";
 import { addService } from "../../tree/node/core/services.js";
 import type { Endpoint } from "../../tree/node/node.js";
 
 /** How long they may delay each of two phases of the stop, in milliseconds. */
 const LAST_MESSAGES_MS = 2_000;
+/** How long they may delay the end of a node that has failed, in milliseconds. */
+const AFTER_FAILURE_MS = 1_000;
 
 export class LastMessages {
   readonly #node: Endpoint;
@@ -26,8 +28,9 @@ export class LastMessages {
     if (this.#holdsStop) return;
     this.#holdsStop = true;
     const wait = (): Promise<void> => atMost(this.#node.clock, LAST_MESSAGES_MS, this.delivered());
+    const lastMessages = (): Promise<void> => atMost(this.#node.clock, AFTER_FAILURE_MS, this.delivered());
     // The node's own actors take messages until the first phase has ended, and its children stop before the second.
-    addService(this.#node, { prepareStop: wait, lastAnswers: wait });
+    addService(this.#node, { prepareStop: wait, lastAnswers: wait, lastMessages });
   }
 
   /** Resolves when the messages that are in flight now have been applied or given up. */

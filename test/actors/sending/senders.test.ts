@@ -5,7 +5,7 @@ import { actorKind, actors } from "../../../src/actors.js";
 import { durableKindNames } from "../../../src/actors/kind/actor-kind.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind, sendToActor } from "../../../src/app.js";
-import { createNode, machineAt, sendToNode } from "../../../src/index.js";
+import { createNode, machineAt, nodeOf, sendToNode } from "../../../src/index.js";
 import { testApp } from "../../../src/testing/index.js";
 import { Fleet } from "../../app/singleton-fleet.js";
 import { puppet } from "../../tree/machine-node/stage.js";
@@ -35,7 +35,7 @@ describe.each([
     expect(made.heard).toMatchObject({ durable: [0, 1, 2], live: [0, 1, 2] });
   });
 
-  it("delivers what it has sent just before a crash", async () => {
+  it.each([1, 50])("delivers what it has sent just before a crash, with a latency of %i ms", async (ms) => {
     const made = await tree();
     const crash = (): never => {
       throw new Error("it was told to crash");
@@ -48,8 +48,19 @@ describe.each([
       ...rule,
       children: [{ id: "c", machine: createMachine({ initial: "open", states } as never) }],
     });
+    made.world.network.setFaults({ minDelayMs: ms, maxDelayMs: ms });
     await made.tell("shop.site.c", "go", 1);
     expect(made.heard).toMatchObject({ durable: [1], live: [1] });
+  });
+
+  it("restarts soon after a crash although its receivers are away", async () => {
+    const made = await tree();
+    const machine = sender(...bothActions(made), ({ system }: AnyActorRef) => nodeOf(system).fail("broken"));
+    const site = await made.add("site", { ...rule, children: [{ id: "c", machine }] });
+    made.world.network.hold("host");
+    await made.tell("shop.site.c", "go", 1);
+    await made.world.run(1_500);
+    expect(site.whichChildren()).toMatchObject([{ state: "running", generation: 2 }]);
   });
 
   it("delivers its last events when the parent stops", async () => {
