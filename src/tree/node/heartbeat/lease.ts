@@ -27,7 +27,9 @@ export class Lease {
   #askedAtMs = NEVER_MS;
   /** While there was no session to ask in. */
   #hasStoodStill = false;
-  /** As `#confirmingSeq`, after an outage. Infinity until the parent is asked. */
+  /** The connection has changed, and the parent has not been asked since. */
+  #mustAskAfterOutage = false;
+  /** As `#confirmingSeq`, after an outage. */
   #reconnectingSeq = 0;
 
   constructor(port: LeasePort) {
@@ -61,16 +63,18 @@ export class Lease {
   checkCutOff(): boolean {
     const { core, uplink, reporter } = this.#port;
     if (!core.options.transport.connected) return true;
-    if (this.#reconnectingSeq === 0 || core.takesOwnEpoch || uplink?.isOpen !== true) return false;
-    if (this.#reconnectingSeq < Infinity) return true;
+    if (core.takesOwnEpoch || uplink?.isOpen !== true) return false;
+    if (!this.#mustAskAfterOutage) return this.#reconnectingSeq > 0;
     reporter.send({ sequenced: true });
+    this.#mustAskAfterOutage = false;
     this.#reconnectingSeq = uplink.channel?.sentSeq ?? 0;
     this.#followAcks();
     return true;
   }
 
   connectionChanged(): void {
-    this.#reconnectingSeq = Infinity;
+    this.#mustAskAfterOutage = true;
+    this.#reconnectingSeq = 0;
     this.reconsider();
   }
 
@@ -106,7 +110,7 @@ export class Lease {
 
   #followAcks(): void {
     const { uplink } = this.#port;
-    const isWaiting = this.#confirmingSeq > 0 || (Number.isFinite(this.#reconnectingSeq) && this.#reconnectingSeq > 0);
+    const isWaiting = this.#confirmingSeq > 0 || this.#reconnectingSeq > 0;
     if (uplink !== null) uplink.onAcknowledged = isWaiting ? () => this.#acknowledged() : null;
   }
 
@@ -120,6 +124,7 @@ export class Lease {
     // A parent in our thread stood still with us: it could not replace us meanwhile.
     const isDoubtful = (this.#confirmingSeq > 0 || this.#hasStoodStill) && this.#port.uplink?.isLocal !== true;
     this.#hasStoodStill = false;
+    this.#mustAskAfterOutage = false;
     this.#reconnectingSeq = 0;
     this.#await(0);
     if (isDoubtful) this.#ask();
