@@ -6,7 +6,8 @@
  * LOS2. The parent chooses: a session is local if its offer has come this way.
  * LOS3. Both nodes still listen at the server, and send their probes and announcements there. So processes that
  *       compete for a path meet as they do without local sessions, and no child starts during an outage. One that crashes
- *       for want of the network would otherwise use up its supervisor's restarts.
+ *       for want of the network would otherwise use up its supervisor's restarts. A replica's children do start,
+ *       because `subtree-transport.ts` delivers their announcements.
  */
 import type { Clock } from "../../../base/time/clock.js";
 import { lastToken, parentPath } from "../../protocol/path.js";

@@ -7,9 +7,7 @@ import type { NodeCore } from "../core/core.js";
 import type { LocalSessions } from "../core/local-sessions.js";
 import type { Signer, SignTimer } from "../core/sign-timers.js";
 import { neighboursOf } from "../core/neighbours.js";
-
-/** The last sign waits through an outage for as long as the end notice does. */
-const LAST_SIGN_TTL_MS = 5_000;
+import { NOTICE_TTL_MS } from "../ending/end-notices.js";
 
 interface Listeners {
   readonly direct: LetterListener;
@@ -50,7 +48,7 @@ export class LocalUplink implements Signer {
     if (this.#timer === null) return;
     this.#timer.delete(this);
     this.#timer = null;
-    this.showLife(LAST_SIGN_TTL_MS);
+    this.showLife(NOTICE_TTL_MS);
   }
 
   showLife(ttlMs = 0): void {
