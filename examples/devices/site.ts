@@ -46,7 +46,10 @@ const site = setup({
   },
 });
 
-/** The parent of all sites. It runs on one replica at a time, and every replica reaches a site at `grid.sites.ID`. */
+/**
+ * The parent of all sites. It runs on one replica at a time, and every replica reaches a site at `grid.sites.ID`. If the
+ * storage is away for some seconds, the sites stop until it is back.
+ */
 export const sites = {
   id: "sites",
   singleton: true,
