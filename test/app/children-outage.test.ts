@@ -3,7 +3,7 @@ import { assign, createMachine } from "xstate";
 import { expect, it } from "vitest";
 import type { AppOptions } from "../../src/app/options/options.js";
 import { startApp } from "../../src/app/start-app.js";
-import { childProcess, machineAt } from "../../src/index.js";
+import { childProcess, createNode, machineAt, type StartContext } from "../../src/index.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
@@ -49,6 +49,10 @@ function blockEventLoop(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
+/** A replica is never replaced, so its children need not pause without the server. */
+const pausing = ({ path, transport }: StartContext) =>
+  createNode({ path, transport, logger: "silent", onOrphaned: "pause", commands: { ask: () => 7 } });
+
 it.each([
   ["PostgreSQL is down", postgres],
   ["NATS is down", () => nats("SIGKILL")],
@@ -63,6 +67,7 @@ it.each([
     children: [
       { id: "steady", machine: counter },
       { id: "forked", start: childProcess(programUrl("asking.mjs")) },
+      { id: "pausing", start: pausing },
     ],
     parts: { node: { commands: { price: () => 7 } } },
   });
@@ -79,6 +84,7 @@ it.each([
     expect((await steady.send({ type: "add" })).context.count).toBe(++count);
     expect(await views.next()).toMatchObject({ value: { context: { count } } });
     expect(await ask("forked")).toBe(7);
+    expect(await ask("pausing")).toBe(7);
     // After a stall, the replica waits for a word from the root that cannot come.
     if (count === 3) blockEventLoop(FAILOVER_MS / 2);
     await new Promise((resolve) => setTimeout(resolve, 100));

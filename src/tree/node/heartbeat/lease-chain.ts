@@ -133,13 +133,18 @@ export class LeaseChain {
     return this.#parent === null ? this : this.#parent.#head();
   }
 
+  /** The replica that also runs the root is not the head of its chain. */
+  get #isInReplica(): boolean {
+    return this.#port.core.options.supervision.isOfReplica || (this.#parent !== null && this.#parent.#isInReplica);
+  }
+
   /** LSC7 */
   #waitsForServer(call: Call): boolean {
     const own = this.#port.core;
     if (own.localSessions === null) return false;
     const { core, lease } = this.#head().#port;
     if (core.options.onOrphaned === "continue" && own.options.onOrphaned === "continue") return false;
-    if (core.options.supervision.isOfReplica || core.isOver) return false; // LSC3
+    if (core.isOver || this.#isInReplica) return false; // LSC3
     const caller = this.#callerOf(call);
     if (caller === null || caller === own.path || pathBelow(core.path, caller) === null) return false;
     return lease.checkCutOff();
