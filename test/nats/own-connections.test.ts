@@ -1,7 +1,7 @@
 /** A user's own connection works with each minor version of nats.js. */
 import { connect as connect35 } from "nats-3.5";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { createNode } from "../../src/index.js";
+import { createNode, type StartContext } from "../../src/index.js";
 import { natsTransport } from "../../src/nats.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
@@ -29,6 +29,26 @@ describe.each(CLIENT_VERSIONS)("a connection of version %s", (_, connect) => {
     await eventually(() => expect([transport.connected, connection.info?.port]).toEqual([true, late.port]));
     await eventually(async () => expect(await shop.call("shop.till", "echo", "after")).toBe("after"));
   });
+});
+
+it("has a child's subscriptions at the server before that child's answer arrives", async () => {
+  await using server = await startNatsServer();
+  const connection = await connect35({ servers: server.url, ...REDIALLING });
+  onTestFinished(() => connection.close());
+  let hasOwnMessage = false;
+  // The server returns this message in order, and only if it has the subscription.
+  const subscribe = (): void => {
+    connection.subscribe("prices", { callback: () => void (hasOwnMessage = true) });
+    connection.publish("prices");
+  };
+  const start = ({ path, transport }: StartContext) =>
+    createNode({ path, transport, logger: "silent", commands: { subscribe } });
+  const transport = natsTransport({ connection, tree: "shop" });
+  await using shop = createNode({ path: "shop", transport, logger: "silent", children: [{ id: "feed", start }] });
+  await shop.start();
+  await shop.until("SYNCHRONIZED");
+  await shop.call("shop.feed", "subscribe");
+  expect(hasOwnMessage).toBe(true);
 });
 
 it("keeps the servers that setServers has given to a connection", async () => {

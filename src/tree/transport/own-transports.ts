@@ -1,6 +1,7 @@
 /**
  * Tells the library's own transports from those that a user has written or wrapped. Only the former may be bypassed within
- * a thread, because a user's transport may count, record or drop messages.
+ * a thread, because a user's transport may count, record or drop messages. A transport on a user's NATS connection is
+ * not the library's own either.
  */
 
 type Methods = Readonly<Record<"publish" | "subscribe", unknown>>;

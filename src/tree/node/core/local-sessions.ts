@@ -2,7 +2,8 @@
  * Keeps the session between a supervisor and a child in its own thread away from their server, where each hop would be
  * encoded, sent and acknowledged. Such a _local session_ has the same messages, and works as on `memoryTransport`.
  *
- * LOS1. Both nodes have the same clock and the same transport, which is one of the library's own.
+ * LOS1. Both nodes have the same clock and the same transport, which is one of the library's own, and shares no
+ *       connection with the user.
  * LOS2. The parent chooses: a session is local if its offer has come this way.
  * LOS3. Both nodes still listen at the server, and send their probes and announcements there. So processes that
  *       compete for a path meet as they do without local sessions, and no child starts during an outage. One that crashes
