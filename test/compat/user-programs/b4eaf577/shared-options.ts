@@ -1,0 +1,30 @@
+// Tests wrap the functions of shared options, and call them with the types that this release has.
+import assert from "node:assert/strict";
+import type { ListedChild, MachineOptions } from "fractal-tree";
+import { actorKind } from "fractal-tree/actors";
+import { type ActorTestOptions, testActor } from "fractal-tree/testing";
+import { createActor, createMachine } from "xstate";
+
+const machine = createMachine({ context: { ids: ["a"] }, initial: "idle", states: { idle: {} } });
+
+const seen = new Set<unknown>();
+const shared: ActorTestOptions = { check: ({ value }) => seen.add(value) };
+const wrapped: ActorTestOptions = { ...shared, check: (view, chunks) => shared.check?.(view, chunks) };
+await testActor(actorKind("desk", machine), wrapped);
+assert.deepEqual([...seen], ["idle"]);
+
+const plain: MachineOptions<typeof machine> = { children: ({ context }) => context.ids.map((id) => ({ id })) };
+const withSidecar: MachineOptions<typeof machine> = {
+  children: (snapshot) => (plain.children === undefined ? [] : [...plain.children(snapshot), { id: "sidecar" }]),
+};
+const snapshot = createActor(machine).getSnapshot();
+assert.equal(
+  withSidecar
+    .children?.(snapshot)
+    .map(({ id }) => id)
+    .join(),
+  "a,sidecar",
+);
+
+const list: ((of: typeof snapshot) => readonly ListedChild[]) | undefined = plain.children;
+assert.equal(list?.(snapshot).length, 1);
