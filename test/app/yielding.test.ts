@@ -1,6 +1,6 @@
 /** Handlers that compute. The tests count event-loop iterations, and measure no time. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import {
   type AnyActorRef,
   type AnyEventObject,
@@ -13,7 +13,17 @@ import {
 } from "xstate";
 import { z } from "zod";
 import { actorKind, type LiveHandle, liveKind, startApp } from "../../src/app.js";
-import { createNode, machineAt, memoryTransport, nodeChildren, nodeDocument, sendToNode } from "../../src/index.js";
+import { realClock } from "../../src/base/time/real-clock.js";
+import { mustPause } from "../../src/base/time/yielding.js";
+import {
+  createNode,
+  machineAt,
+  memoryTransport,
+  nodeChildren,
+  nodeDocument,
+  sendToNode,
+  type StartContext,
+} from "../../src/index.js";
 
 type Step = { event: AnyEventObject; self: AnyActorRef };
 
@@ -344,4 +354,71 @@ test("neither an event nor a stop overtakes a broadcast that has yielded", async
   await members.at(-1)?.send({ type: "say", text: "one" });
   await Promise.all([app.stop(), broadcast]);
   expect(got).toEqual(["all", "all", "one", "all", "all", "all", "all"]);
+});
+
+/** The first of several slow children has its document. Their machines note it in `got`. */
+async function afterSynchronize() {
+  const { compute } = computations();
+  const got = new Set<string>();
+  let noteFirst: () => void;
+  const first = new Promise<void>((resolve) => (noteFirst = resolve));
+  const childWith = (id: string) => {
+    const entry = [() => void got.add(id), () => noteFirst(), compute];
+    const states = { waiting: { on: { "node.document": "told" } }, told: { entry } };
+    const machine = createMachine({ invoke: { src: nodeDocument }, initial: "waiting", states });
+    const commands = { hasDocument: () => got.has(id) };
+    const start = ({ path, transport }: StartContext) =>
+      createNode({ path, transport, machine, commands, logger: "silent" });
+    return { id, start };
+  };
+  const node = await startedNode({ children: IDS.map(childWith) });
+  await node.until("SYNCHRONIZED");
+  node.synchronize("prices");
+  await first;
+  return { node, got };
+}
+
+test("a read does not overtake a document that has yielded", async () => {
+  const { node } = await afterSynchronize();
+  expect((await machineAt(node, "shop.f").get()).value).toBe("told");
+});
+
+test("a call does not overtake a document that has yielded", async () => {
+  const { node } = await afterSynchronize();
+  expect(await node.call("shop.f", "hasDocument")).toBe(true);
+});
+
+test("a child reports a document's version only once its machine has the document", async () => {
+  const { node, got } = await afterSynchronize();
+  const reporters = () => IDS.filter((id) => node.child(id)?.status?.syncVersion === 1);
+  while (reporters().length < IDS.length) {
+    await new Promise(setImmediate);
+    expect(reporters().filter((id) => !got.has(id))).toEqual([]);
+  }
+});
+
+test("a read does not overtake a broadcast that has yielded", async () => {
+  const { compute } = computations();
+  let noteFirst: () => void;
+  const first = new Promise<void>((resolve) => (noteFirst = resolve));
+  const states = { waiting: { on: { say: "told" } }, told: { entry: [() => noteFirst(), compute] } };
+  const kind = liveKind("member", createMachine({ initial: "waiting", states }));
+  await using app = await startApp(APP);
+  const members = app.live.of(kind);
+  await Promise.all(IDS.map(async (id) => (await members.start(id)).join("lobby")));
+  const broadcast = members.room("lobby").broadcast({ type: "say" });
+  await first;
+  expect((await members.get("f"))?.value).toBe("told");
+  await broadcast;
+});
+
+test("time that fake timers skip makes no handler yield", async () => {
+  await new Promise(setImmediate);
+  // A busy machine must not spend the budget either.
+  vi.spyOn(process, "uptime").mockReturnValue(process.uptime());
+  expect(mustPause(realClock)).toBe(false);
+  vi.spyOn(performance, "now").mockReturnValue(performance.now() + 60_000);
+  const hasYielded = mustPause(realClock);
+  vi.restoreAllMocks();
+  expect(hasYielded).toBe(false);
 });

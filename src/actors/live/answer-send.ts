@@ -13,7 +13,7 @@ export function answerItem(
   { event, number, idempotencyKey }: SendItem,
   roomBytes: number,
 ): Result | Promise<Result> {
-  if (event === null) return encodeView(actor, actor.view, roomBytes);
+  if (event === null) return encodeView(actor, actor.read(), roomBytes);
   try {
     const view = actor.send(decodePayload(event, "event"), { caller, number, idempotencyKey });
     if (view instanceof Promise) return view.then((later) => encodeView(actor, later, roomBytes), failed);

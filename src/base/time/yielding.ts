@@ -5,6 +5,7 @@
  * YL1. Handlers of one kind resume in their order. The kinds take turns, so a queue of tasks does not keep calls out.
  *      A turn is a span of time, so that cheap handlers do not starve beside slow ones.
  * YL2. Only the process's own clock yields. Under any other, the machine's speed must not change the order of events.
+ * YL3. Time that a test's fake timers skip spends no budget. They replace `performance.now`, but not `process.uptime`.
  */
 import { LinkedSet } from "../linked-map.js";
 import { surface } from "../mishaps.js";
@@ -21,6 +22,8 @@ const TURN_MS = 10;
 const waiting = new Map<HandlerKind, LinkedSet<() => void>>();
 /** When the first handler of this iteration started; null if none has. */
 let startedAtMs: number | null = null;
+/** The same moment by `process.uptime`, in seconds. */
+let startedAtUptime = 0;
 let isResuming = false;
 
 /** Whether a handler has to wait for a later event-loop iteration. Pass the clock's time if it is at hand. */
@@ -56,10 +59,16 @@ export function yielded(kind: HandlerKind, timeoutMs = Infinity): Promise<void> 
 }
 
 function isSpent(nowMs: number): boolean {
-  if (startedAtMs !== null) return nowMs - startedAtMs >= BUDGET_MS;
+  if (startedAtMs !== null) return nowMs - startedAtMs >= BUDGET_MS && hasReallyRun();
   startedAtMs = nowMs;
+  startedAtUptime = process.uptime();
   realClock.defer(endIteration);
   return false;
+}
+
+/** YL3 */
+function hasReallyRun(): boolean {
+  return 1_000 * (process.uptime() - startedAtUptime) >= BUDGET_MS;
 }
 
 function endIteration(): void {

@@ -15,6 +15,7 @@ export const BUILT_INS: Readonly<Record<string, BuiltIn<NodeParts>>> = {
     if (child !== undefined) return answerForAbsent(node, child);
     const history = historyOf(node.core);
     if (history === undefined) throw machineFailure("MACHINE_NOT_FOUND", "the node was created without a machine");
+    node.core.machine?.deliverDocuments();
     return history.follow(input as FollowQuestion, signal);
   },
   [MACHINE_DETAIL.command]: ({ core }, input) => historyOf(core)?.detail(input as DetailQuestion) ?? null,

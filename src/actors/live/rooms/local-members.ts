@@ -93,9 +93,15 @@ export class LocalMembers {
     }
   }
 
-  /** Serves a member out of turn, so that neither an event nor its end overtakes a broadcast. */
+  /** Serves a member out of turn, so that no event, read or end overtakes a broadcast. */
   catchUp(actor: LiveActor): void {
     if (this.#deliveries.length > 0) for (const delivery of this.#deliveries.slice()) this.#serveOne(delivery, actor);
+  }
+
+  /** Calls back when the members have all broadcasts and gaps so far; at once unless one has yielded. */
+  afterDeliveries(callback: () => void): void {
+    if (this.#deliveries.length === 0) callback();
+    else this.#enqueue(new Set(), () => {}, callback);
   }
 
   #serveAll(members: IterableIterator<LiveActor>, serve: Delivery["serve"]): Promise<void> | undefined {
@@ -108,13 +114,14 @@ export class LocalMembers {
   }
 
   #postpone(unserved: Set<LiveActor>, serve: Delivery["serve"]): Promise<void> {
-    const done = new Promise<void>((onDone) =>
-      this.#deliveries.push({ unserved, order: unserved.values(), serve, onDone }),
-    );
+    return new Promise((onDone) => this.#enqueue(unserved, serve, onDone));
+  }
+
+  #enqueue(unserved: Set<LiveActor>, serve: Delivery["serve"], onDone: () => void): void {
+    this.#deliveries.push({ unserved, order: unserved.values(), serve, onDone });
     this.#unservedCount += unserved.size;
     while (this.#deliveries.length > DELIVERIES_MAX || this.#unservedCount > UNSERVED_MAX) this.#serveNext();
     this.#serveLater();
-    return done;
   }
 
   #serveLater(): void {

@@ -4,6 +4,7 @@
  * RPF1. Of two replicas, the one that registers later finds the other, which follows back.
  * RPF2. A lost feed is opened again while the root lists its replica, or cannot be asked. Its members stay meanwhile.
  * RPF3. Members get a gap when a feed ends without an orderly stop, and when one begins after a broadcast.
+ * RPF4. A change of presence waits for earlier broadcasts that have yielded, so that a farewell precedes its leave.
  */
 import { whenAborted } from "../../../base/async/abort.js";
 import { type LiveClient, mayPass } from "../client.js";
@@ -113,9 +114,14 @@ export class PeerFeeds {
 
   #remove({ boot }: Peer): void {
     this.#followed.delete(boot);
-    this.#port.presence.replace(boot, []);
+    this.#replaceMembers(boot, []);
     this.#port.feed.drop(boot);
     this.#port.feedsChanged();
+  }
+
+  #replaceMembers(boot: string, members: readonly Membership[]): void {
+    const { presence, local } = this.#port;
+    local.afterDeliveries(() => presence.replace(boot, members)); // RPF4
   }
 
   /** Applies one feed until it ends. */
@@ -147,13 +153,13 @@ export class PeerFeeds {
       case "broadcast":
         return void local.deliver(item);
       case "join":
-        return presence.set(peer.boot, item.member);
+        return local.afterDeliveries(() => presence.set(peer.boot, item.member)); // RPF4
       case "leave":
-        return presence.delete(peer.boot, item.room, item.id);
+        return local.afterDeliveries(() => presence.delete(peer.boot, item.room, item.id)); // RPF4
       case "page":
         return void peer.pages?.push(item.members);
       case "listed":
-        presence.replace(peer.boot, peer.pages?.flat() ?? []);
+        this.#replaceMembers(peer.boot, peer.pages?.flat() ?? []);
         peer.pages = null;
         if (item.hasBroadcast) local.reportGap(peer.path); // RPF3
         return this.#port.feedsChanged();
