@@ -9,6 +9,7 @@ const attempt = (sinceMs: number) => ({ id: "s", sinceMs });
 const ran = (atMs: number, sinceMs: number) => at(atMs, { type: "checkpointRan", ...attempt(sinceMs), name: "plan" });
 const saw = (atMs: number, value: string) =>
   at(atMs, { type: "checkpointResolved", ...attempt(atMs - 100), name: "plan", value });
+const savedReport = at(1_500, { type: "checkpointResolved", ...attempt(900), name: "report", value: "report" });
 const returned = (atMs: number) => at(atMs, { type: "surveyReturned", ...attempt(900) });
 const afterStoring = (...records: AppRecord[]) => runWith([saw(1_000, "a"), ...records]);
 
@@ -31,6 +32,7 @@ const PAIRS: readonly (readonly [message: string, history: (isBroken: boolean) =
   ["ran again", (isBroken) => afterStoring(...restored(isBroken ? 1_100 : 900), returned(3_000), ran(72_000, 71_000))],
   ["two values", (isBroken) => afterStoring(saw(2_000, isBroken ? "b" : "a"))],
   ["two values", (isBroken) => afterStoring(saw(2_000, "b"), returned(isBroken ? 2_100 : 1_900))],
+  ["two values", (isBroken) => afterStoring(savedReport, returned(1_900), saw(2_000, isBroken ? "report" : "b"))],
   ["was woken, but is delayed", (isBroken) => afterWake(isBroken ? "delayed" : "completed", [])],
   ["left checkpoints behind", (isBroken) => afterWake("completed", isBroken ? ["s"] : [])],
   ["left checkpoints behind", (isBroken) => afterWake(null, isBroken ? ["s"] : [])],

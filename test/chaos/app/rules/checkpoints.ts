@@ -24,6 +24,7 @@ function keyOf({ id, name }: Use): string {
 function* checkValues(records: readonly AppRecord[]): Iterable<Finding> {
   const runs = groupBy(recordsOf(records, "checkpointRan"), keyOf);
   const returns = indexBy(recordsOf(records, "surveyReturned"), ({ id }) => id);
+  const firstUses = indexBy(recordsOf(records, "checkpointResolved"), ({ value }) => value);
   // Once an attempt has returned, the task's completion may remove the checkpoints beneath another attempt.
   const report = (situation: string, what: string, first: Use, later: Use): Finding =>
     later.atMs > (returns.get(later.id)?.atMs ?? Infinity)
@@ -37,8 +38,12 @@ function* checkValues(records: readonly AppRecord[]): Iterable<Finding> {
       yield report("a stored checkpoint", `the stored checkpoint ${key} ran again`, first, again);
     else if (others.length > 0) yield held("a stored checkpoint");
     for (const other of others) {
+      const what = `attempts saw two values of the checkpoint ${key}`;
+      // A removal explains only a new value, and never that of another checkpoint.
+      const isOfAnother = firstUses.get(other.value)?.name !== other.name;
       if (other.value === first.value) yield held("a checkpoint's value");
-      else yield report("a checkpoint's value", `attempts saw two values of the checkpoint ${key}`, first, other);
+      else if (isOfAnother) yield broken("a checkpoint's value", what, [first, other]);
+      else yield report("a checkpoint's value", what, first, other);
     }
   }
 }
