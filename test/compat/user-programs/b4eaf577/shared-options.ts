@@ -26,5 +26,9 @@ assert.equal(
   "a,sidecar",
 );
 
+const none: ReturnType<NonNullable<MachineOptions["children"]>> = [];
+const sizeOf = (children: ReturnType<NonNullable<MachineOptions["children"]>>): number => children.length;
+assert.equal(sizeOf(none), 0);
+
 const list: ((of: typeof snapshot) => readonly ListedChild[]) | undefined = plain.children;
 assert.equal(list?.(snapshot).length, 1);
