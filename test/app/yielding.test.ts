@@ -397,19 +397,42 @@ test("a child reports a document's version only once its machine has the documen
   }
 });
 
-test("a read does not overtake a broadcast that has yielded", async () => {
+/** A broadcast has reached the first of several slow members. */
+async function duringBroadcast() {
   const { compute } = computations();
   let noteFirst: () => void;
   const first = new Promise<void>((resolve) => (noteFirst = resolve));
-  const states = { waiting: { on: { say: "told" } }, told: { entry: [() => noteFirst(), compute] } };
+  const told = vi.fn<() => void>(() => noteFirst());
+  const states = { waiting: { on: { say: "told" } }, told: { entry: [() => told(), compute] } };
   const kind = liveKind("member", createMachine({ initial: "waiting", states }));
-  await using app = await startApp(APP);
+  const app = await startApp(APP);
+  onTestFinished(() => app.stop());
   const members = app.live.of(kind);
-  await Promise.all(IDS.map(async (id) => (await members.start(id)).join("lobby")));
-  const broadcast = members.room("lobby").broadcast({ type: "say" });
+  const handles = await Promise.all(IDS.map((id) => members.start(id)));
+  await Promise.all(handles.map((handle) => handle.join("lobby")));
+  const changes = members.room("lobby").watch();
+  await changes.next();
+  void members.room("lobby").broadcast({ type: "say" });
   await first;
+  return { members, handles, changes, told };
+}
+
+test("a read does not overtake a broadcast that has yielded", async () => {
+  const { members } = await duringBroadcast();
   expect((await members.get("f"))?.value).toBe("told");
-  await broadcast;
+});
+
+test("a count does not overtake a broadcast that has yielded", async () => {
+  const { members } = await duringBroadcast();
+  expect((await members.count()).byState).toEqual({ told: IDS.length });
+});
+
+test("a member's end does not overtake a broadcast that has yielded", async () => {
+  const { handles, changes, told } = await duringBroadcast();
+  const change = changes.next();
+  await handles[0]?.stop();
+  expect((await change).value).toMatchObject({ left: [{ id: "a" }] });
+  expect(told).toHaveBeenCalledTimes(IDS.length);
 });
 
 test("time that fake timers skip makes no handler yield", async () => {

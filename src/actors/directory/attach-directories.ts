@@ -11,7 +11,7 @@ import { liveAnswers, type LiveNotice, NOTIFY_LIVE, READ_LIVE } from "./live-pro
 const DIRECTORIES: NodeFeature = {
   rootHandler: (root, name) => directoryHandler(root, name) ?? liveDirectoryHandler(root, name),
   builtIns: {
-    [READ_LIVE]: ({ core }, input) => liveAnswers.get(core)?.read(input) ?? null,
+    [READ_LIVE]: ({ core }, input) => liveAnswers.get(core)?.readInTurn(input) ?? null,
     [NOTIFY_LIVE]: ({ core }, input, { caller }) => {
       if (caller !== rootOf(core.path)) throw new Forbidden("only the root tells a replica about its live actors");
       return liveAnswers.get(core)?.notify(input as LiveNotice) ?? null;

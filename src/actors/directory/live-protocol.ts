@@ -106,6 +106,8 @@ export interface LiveNotice {
 export interface LiveAnswers {
   notify(notice: LiveNotice): string;
   read(question: unknown): unknown;
+  /** As `read`, but returns a promise while a broadcast has reached only some of its members. */
+  readInTurn(question: unknown): unknown;
 }
 
 export const liveAnswers = new WeakMap<NodeCore, LiveAnswers>();

@@ -101,9 +101,11 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     this.watches = new LiveWatches(this.client, this.#actors, this.#registrar);
     attachDirectories(node);
     socketOwners.add(this.core);
+    const read = (question: unknown): unknown =>
+      readLocal(this.core, this.#actors, this.rooms?.presence ?? null, question as ReadQuestion | null);
     liveAnswers.set(this.core, {
-      read: (question) =>
-        readLocal(this.core, this.#actors, this.rooms?.presence ?? null, question as ReadQuestion | null),
+      read,
+      readInTurn: (question) => this.rooms?.local.delivered?.then(() => read(question)) ?? read(question),
       notify: (notice) => {
         this.#registrar.notify(notice);
         return this.core.boot;

@@ -144,7 +144,7 @@ async function readAt<Answer>(
   question: ReadQuestion,
   signal: AbortSignal,
 ): Promise<Answer | null> {
-  if (path === client.core.path) return (liveAnswers.get(client.core)?.read(question) ?? null) as Answer | null;
+  if (path === client.core.path) return (liveAnswers.get(client.core)?.readInTurn(question) ?? null) as Answer | null;
   return await client.inTurn(path, async () =>
     signal.aborted ? null : client.call<Answer | null>(path, READ_LIVE, question),
   );

@@ -29,9 +29,15 @@ export class LocalMembers {
   readonly #deliveries: Delivery[] = [];
   #unservedCount = 0;
   #isYielding = false;
+  #lastDone = Promise.resolve();
 
   constructor(core: NodeCore) {
     this.#core = core;
+  }
+
+  /** Resolves when the members have the broadcasts and gaps that have yielded so far. Null if they have all. */
+  get delivered(): Promise<void> | null {
+    return this.#deliveries.length === 0 ? null : this.#lastDone;
   }
 
   roomsOf(actor: LiveActor): ReadonlySet<string> {
@@ -98,12 +104,6 @@ export class LocalMembers {
     if (this.#deliveries.length > 0) for (const delivery of this.#deliveries.slice()) this.#serveOne(delivery, actor);
   }
 
-  /** Calls back when the members have all broadcasts and gaps so far; at once unless one has yielded. */
-  afterDeliveries(callback: () => void): void {
-    if (this.#deliveries.length === 0) callback();
-    else this.#enqueue(new Set(), () => {}, callback);
-  }
-
   #serveAll(members: IterableIterator<LiveActor>, serve: Delivery["serve"]): Promise<void> | undefined {
     if (this.#deliveries.length > 0) return this.#postpone(new Set(members), serve);
     for (const actor of members) {
@@ -114,14 +114,14 @@ export class LocalMembers {
   }
 
   #postpone(unserved: Set<LiveActor>, serve: Delivery["serve"]): Promise<void> {
-    return new Promise((onDone) => this.#enqueue(unserved, serve, onDone));
-  }
-
-  #enqueue(unserved: Set<LiveActor>, serve: Delivery["serve"], onDone: () => void): void {
-    this.#deliveries.push({ unserved, order: unserved.values(), serve, onDone });
+    const done = new Promise<void>((onDone) =>
+      this.#deliveries.push({ unserved, order: unserved.values(), serve, onDone }),
+    );
+    this.#lastDone = done;
     this.#unservedCount += unserved.size;
     while (this.#deliveries.length > DELIVERIES_MAX || this.#unservedCount > UNSERVED_MAX) this.#serveNext();
     this.#serveLater();
+    return done;
   }
 
   #serveLater(): void {

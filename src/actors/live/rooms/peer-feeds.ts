@@ -4,7 +4,6 @@
  * RPF1. Of two replicas, the one that registers later finds the other, which follows back.
  * RPF2. A lost feed is opened again while the root lists its replica, or cannot be asked. Its members stay meanwhile.
  * RPF3. Members get a gap when a feed ends without an orderly stop, and when one begins after a broadcast.
- * RPF4. A change of presence waits for earlier broadcasts that have yielded, so that a farewell precedes its leave.
  */
 import { whenAborted } from "../../../base/async/abort.js";
 import { type LiveClient, mayPass } from "../client.js";
@@ -114,14 +113,9 @@ export class PeerFeeds {
 
   #remove({ boot }: Peer): void {
     this.#followed.delete(boot);
-    this.#replaceMembers(boot, []);
+    this.#port.presence.replace(boot, []);
     this.#port.feed.drop(boot);
     this.#port.feedsChanged();
-  }
-
-  #replaceMembers(boot: string, members: readonly Membership[]): void {
-    const { presence, local } = this.#port;
-    local.afterDeliveries(() => presence.replace(boot, members)); // RPF4
   }
 
   /** Applies one feed until it ends. */
@@ -153,13 +147,13 @@ export class PeerFeeds {
       case "broadcast":
         return void local.deliver(item);
       case "join":
-        return local.afterDeliveries(() => presence.set(peer.boot, item.member)); // RPF4
+        return presence.set(peer.boot, item.member);
       case "leave":
-        return local.afterDeliveries(() => presence.delete(peer.boot, item.room, item.id)); // RPF4
+        return presence.delete(peer.boot, item.room, item.id);
       case "page":
         return void peer.pages?.push(item.members);
       case "listed":
-        this.#replaceMembers(peer.boot, peer.pages?.flat() ?? []);
+        presence.replace(peer.boot, peer.pages?.flat() ?? []);
         peer.pages = null;
         if (item.hasBroadcast) local.reportGap(peer.path); // RPF3
         return this.#port.feedsChanged();

@@ -5,6 +5,7 @@ import { sleep } from "../../../base/async/sleep.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { RoomChange, RoomMember } from "../api.js";
 import type { Presence } from "./presence.js";
+import type { Rooms } from "./rooms.js";
 
 const INTERVAL_MS = 100;
 
@@ -12,7 +13,7 @@ const INTERVAL_MS = 100;
 const differences = new WeakMap<readonly RoomMember[], WeakRef<RoomChange>>();
 
 export async function* presenceChanges(
-  presence: Presence,
+  { presence, local }: Pick<Rooms, "presence" | "local">,
   room: string,
   clock: Clock,
   signal: AbortSignal,
@@ -20,6 +21,7 @@ export async function* presenceChanges(
   let last: readonly RoomMember[] | null = null;
   while (!signal.aborted) {
     const members = presence.members(room);
+    if (local.delivered !== null) await local.delivered; // RMS3
     const { joined, left } = sharedDifference(last ?? [], members);
     if (last === null || joined.length + left.length > 0)
       yield { members: [...members], joined: [...joined], left: [...left] };

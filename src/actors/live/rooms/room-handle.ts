@@ -62,7 +62,9 @@ export class RoomHandle implements Room {
 
   async members(): Promise<readonly RoomMember[]> {
     const rooms = this.#port.needRooms();
-    return await rooms.inOrder(() => [...rooms.presence.members(this.#key)]);
+    const members = await rooms.inOrder(() => [...rooms.presence.members(this.#key)]);
+    if (rooms.local.delivered !== null) await rooms.local.delivered; // RMS3
+    return members;
   }
 
   watch(options: Pick<WaitOptions, "signal"> = {}): AsyncIterableIterator<RoomChange> {
@@ -89,11 +91,11 @@ export class RoomHandle implements Room {
     const cleanups = signals.map((signal) => whenAborted(signal, () => over.abort()));
     try {
       const rooms = this.#port.needRooms();
-      const presence = await unlessAborted(
-        rooms.inOrder(() => rooms.presence),
+      await unlessAborted(
+        rooms.inOrder(() => {}),
         over.signal,
       );
-      yield* presenceChanges(presence, this.#key, core.options.clock, over.signal);
+      yield* presenceChanges(rooms, this.#key, core.options.clock, over.signal);
     } catch (error) {
       if (!over.signal.aborted && !(error instanceof NodeEndedError)) throw error;
     } finally {

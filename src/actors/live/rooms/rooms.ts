@@ -4,6 +4,7 @@
  *
  * RMS1. Calls take effect one at a time, in their order. So a broadcast reaches all members before a response to it.
  * RMS2. The first calls wait until the feeds run in both directions, for a bounded time.
+ * RMS3. A reader gets a change of presence only after the members have the broadcasts before it, which may have yielded.
  */
 import { atMost } from "../../../base/async/sleep.js";
 import { NodeEndedError } from "../../../base/errors.js";
@@ -86,7 +87,12 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
   }
 
   ended(actor: LiveActor): void {
-    for (const room of this.local.roomsOf(actor)) this.#remove(actor, room);
+    // The actor's farewell may wait behind a broadcast that has yielded (RMS3).
+    const isYielding = this.local.delivered !== null;
+    for (const room of this.local.roomsOf(actor)) {
+      if (isYielding) void this.leave(actor, room);
+      else this.#remove(actor, room);
+    }
   }
 
   /** `validated` gives a string if the kind's schema rejects the event. @throws ActorError, NodeEndedError */
