@@ -45,28 +45,10 @@ function runsOf(result: Result): readonly Run[] {
 /** Returns the Markdown of `docs/reference/performance.md`. */
 export function toReport(results: readonly Result[]): string {
   const byName = new Map(results.map((result) => [result.name, result]));
-  const usual = usualProcessorOf(results);
-  const sections = TOPICS.flatMap((topic) => toTopic(topic, byName, usual));
+  const sections = TOPICS.flatMap((topic) => toTopic(topic, byName));
   const reliable = results.filter(isReliable);
   const hardware = toHardwareTable(reliable.flatMap(runsOf));
   return `${[INTRODUCTION, wrapped(aboutGoals(reliable)), ...sections, "## Hardware", HOW_TO_RUN, hardware].join("\n\n")}\n`;
-}
-
-function processorOf({ environment }: Origin): string {
-  return environment.machine.split(",")[0] ?? "";
-}
-
-/** The processor on which most benchmarks ran. */
-function usualProcessorOf(results: readonly Result[]): string {
-  const processors = results.map(processorOf);
-  const countOf = (processor: string): number => processors.filter((each) => each === processor).length;
-  return processors.toSorted((one, other) => countOf(other) - countOf(one))[0] ?? "";
-}
-
-/** Times from different processors cannot be compared, so a section says if it has another one. */
-function aboutProcessor(result: Result, usual: string): string {
-  const processor = processorOf(result);
-  return processor === usual ? "" : `This ran on another processor than most sections: ${processor}.`;
 }
 
 function aboutGoals(results: readonly Result[]): string {
@@ -75,23 +57,15 @@ function aboutGoals(results: readonly Result[]): string {
   return `${count} A ratio is judged run by run.`;
 }
 
-function toTopic(
-  { title, benchmarks }: Topic,
-  results: ReadonlyMap<string, Result>,
-  usualProcessor: string,
-): readonly string[] {
+function toTopic({ title, benchmarks }: Topic, results: ReadonlyMap<string, Result>): readonly string[] {
   const sections = benchmarks.flatMap((summary) => {
     const result = results.get(summary.name);
-    return result === undefined ? [] : toSection(summary, result, usualProcessor);
+    return result === undefined ? [] : toSection(summary, result);
   });
   return sections.length === 0 ? [] : [`## ${title}`, ...sections];
 }
 
-function toSection(
-  { name, answer, method, figures, picture }: Summary,
-  result: Result,
-  usualProcessor: string,
-): readonly string[] {
+function toSection({ name, answer, method, figures, picture }: Summary, result: Result): readonly string[] {
   const heading = `### \`${name}\``;
   if (!isReliable(result)) {
     const why = `No figures are shown, because \`npm run bench -- ${name}\` ran at a load average of ${loadOf(result)}.`;
@@ -101,8 +75,7 @@ function toSection(
   const goals = countGoals(result.rows, (row) => shown.has(row.case));
   const cells = figures.flatMap((figure) => toCells(figure, result.rows));
   const pictures = picture === undefined ? [] : [`![${picture.description}](${name}.svg)`];
-  const setup = wrapped(`${method} ${aboutProcessor(result, usualProcessor)}`);
-  return [heading, wrapped(`_${result.question}_ ${answer} ${goals}`), toTable(cells), setup, ...pictures];
+  return [heading, wrapped(`_${result.question}_ ${answer} ${goals}`), toTable(cells), wrapped(method), ...pictures];
 }
 
 /** Leaves out the columns that are empty. */

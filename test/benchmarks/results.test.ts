@@ -22,19 +22,6 @@ const ENVIRONMENT = {
   measuredAt: "2026-11-21T10:00:00.000Z",
 };
 
-const OTHER_ENVIRONMENT = { ...ENVIRONMENT, machine: "2 × Other" };
-
-/** The processors of all runs, except where a whole benchmark has one that its section names. */
-function unnamedProcessors(results: readonly Result[], page: string): readonly string[] {
-  const sections = page.split(/^#+ /m).map((section) => section.replaceAll("\n", " "));
-  const processors = results.flatMap((each) => {
-    const own = [each, ...(each.earlier ?? [])].map(({ environment }) => environment.machine.split(",")[0] ?? "");
-    const section = sections.find((text) => text.startsWith(`\`${each.name}\``)) ?? "";
-    return own.every((processor) => section.includes(processor)) ? [] : own;
-  });
-  return [...new Set(processors)];
-}
-
 function rows(): readonly Row[] {
   const goals = {
     "ours, rate": [
@@ -176,22 +163,11 @@ describe("results", () => {
     }
   });
 
-  it("in the repository are from one kind of processor, unless their section names another", async () => {
+  it("in the repository are all from one kind of processor", async () => {
     const results = await readResults(NAMES, BENCHMARKS);
-    const processors = unnamedProcessors(results, await readFile(new URL(PAGE, BENCHMARKS), "utf8"));
-    expect(processors, "measure all parts of a benchmark on one kind of processor").toHaveLength(1);
-  });
-
-  it("may have a whole benchmark from another processor, which the page then names", () => {
-    const results = [result("nodes"), result("fanout"), { ...result("soak"), environment: OTHER_ENVIRONMENT }];
-    expect(unnamedProcessors(results, toReport(results))).toEqual(["2 × CPU"]);
-    expect(unnamedProcessors(results, "")).toHaveLength(2);
-  });
-
-  it("may not mix two processors within a benchmark", () => {
-    const earlier = [{ ...result("soak"), cases: ["rate"] }];
-    const results = [result("nodes"), result("fanout"), { ...result("soak"), environment: OTHER_ENVIRONMENT, earlier }];
-    expect(unnamedProcessors(results, toReport(results))).toHaveLength(2);
+    const runs = results.flatMap((each) => [each, ...(each.earlier ?? [])]);
+    const processors = new Set(runs.map(({ environment }) => environment.machine.split(",")[0]));
+    expect([...processors], "measure the other benchmarks again, or delete their results").toHaveLength(1);
   });
 
   it("in the repository are not written by hand", async () => {
