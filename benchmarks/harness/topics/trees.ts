@@ -51,10 +51,8 @@ export const TREES: Topic = {
         ofMachineNodes("Its heap", "heap"),
         ofMachineNodes("Its heap after 120 events", "heap after 120 events"),
         ofMachineNodes("An event from its parent's machine", "sendToNode to each"),
-        [
-          "Longest block of the event loop while 10,000 listed children start, which takes 6 s",
-          "one list, 10,000 children, longest block",
-        ],
+        ["Start of a listed child, among 10,000", "one list, 10,000 children, start"],
+        ["Longest block of the event loop while they start", "one list, 10,000 children, longest block"],
       ],
     },
     {
