@@ -37,7 +37,7 @@ export const TREES: Topic = {
     {
       name: "supervision",
       answer:
-        "Far more than in OTP: 4 to 10 times the memory, and 4 to 96 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000.",
+        "Far more than in OTP: 4 to 10 times the memory, and 8 to 70 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000.",
       method:
         "The children run in their supervisor's process, and have no machine unless a row says so. OTP runs `gen_server`s on one scheduler. XState's `spawn` supervises nothing. Times are the CPU time of the whole process.",
       figures: [
