@@ -59,14 +59,13 @@ export function yielded(kind: HandlerKind, timeoutMs = Infinity): Promise<void> 
 }
 
 function isSpent(nowMs: number): boolean {
-  if (startedAtMs !== null) return nowMs - startedAtMs >= BUDGET_MS && hasReallyRun();
+  if (startedAtMs !== null) return nowMs - startedAtMs >= BUDGET_MS && hasReallyRun(); // YL3
   startedAtMs = nowMs;
   startedAtUptime = process.uptime();
   realClock.defer(endIteration);
   return false;
 }
 
-/** YL3 */
 function hasReallyRun(): boolean {
   return 1_000 * (process.uptime() - startedAtUptime) >= BUDGET_MS;
 }

@@ -36,6 +36,8 @@ const NOTICE_VERSION = 1;
 
 /** Largest notice that is read, bytes: an epoch and a reason of the greatest length. */
 export const NOTICE_BYTES_MAX = 16_384;
+/** How long a notice is kept by a transport that is disconnected, milliseconds. */
+export const NOTICE_TTL_MS = 5_000;
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: "auto", useToJSON: false } as object);
 

@@ -1,5 +1,6 @@
 /** What a child needs for local sessions with its supervisor: it listens within the thread, and publishes signs of life. */
 import { signIntervalMs } from "../../../../machines/node/heartbeat-interval.js";
+import { NOTICE_TTL_MS } from "../../protocol/end-notice.js";
 import { broadcastSubject, downSubject, upSubject } from "../../protocol/subjects.js";
 import { frameApart } from "../../session/frame-letter.js";
 import type { LetterListener, Subscription } from "../../transport/transport.js";
@@ -7,7 +8,6 @@ import type { NodeCore } from "../core/core.js";
 import type { LocalSessions } from "../core/local-sessions.js";
 import type { Signer, SignTimer } from "../core/sign-timers.js";
 import { neighboursOf } from "../core/neighbours.js";
-import { NOTICE_TTL_MS } from "../ending/end-notices.js";
 
 interface Listeners {
   readonly direct: LetterListener;
