@@ -6,6 +6,8 @@ process.once("disconnect", () => process.exit());
 const transport = await api.connectNats({ servers: nats, tree: "hq" });
 /** By input, the function that lets a blocked handler return. */
 const blocked = new Map();
+/** The site's node in the tree of head office. */
+let site;
 
 async function startOffice() {
   const log = api.raftLog({ dir: folder, snapshotEvery: 5 });
@@ -20,7 +22,7 @@ async function startSite() {
   const warn = (fields, message) => process.send({ warning: `${fields.event}: ${message}` });
   const logger = { debug() {}, info() {}, warn, error: warn };
   const app = await api.startApp({ name: "shop", storage: `file:${folder}`, logger, parts: { services: limits } });
-  const site = api.createNode({ path: "hq.s1", transport, logger: "silent", autonomous: true });
+  site = api.createNode({ path: "hq.s1", transport, logger: "silent", autonomous: true });
   await site.start();
   api.linkTasks?.(app, site, { up: ["sale"], down: ["refund"], slots: 3 });
   return app.tasks;
@@ -42,6 +44,8 @@ const ACTIONS = {
   result: (id) => queue.result(id),
   state: async (id) => (await queue.explain(id)).state,
   count: async (type) => (await queue.list({ type })).length,
+  // It changes nothing, and is decided after the link's earlier requests to head office.
+  roundTrip: () => api.tasks(site).cancel("none"),
   unblock: (input) => blocked.get(input)(),
 };
 

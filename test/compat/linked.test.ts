@@ -133,6 +133,8 @@ async function startBusyLink({ type, from, to, needs }: Direction) {
   for (const id of IN_FLIGHT) await create(id);
   await expect.poll(() => runs.length).toBe(IN_FLIGHT.length);
   await create("waiting");
+  // A root of 0.7.0 ignores the link's request to follow a copy. The first trip ends the creations, and the second these.
+  for (let trip = 0; trip < 2; trip++) expect(await site.ask("roundTrip", null)).toBe("UNKNOWN_TASK");
   return {
     ends,
     runs,
