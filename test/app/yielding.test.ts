@@ -14,7 +14,7 @@ import {
 import { z } from "zod";
 import { actorKind, type LiveHandle, liveKind, startApp } from "../../src/app.js";
 import { realClock } from "../../src/base/time/real-clock.js";
-import { mustPause } from "../../src/base/time/yielding.js";
+import { afterYield, mustPause, mustYield } from "../../src/base/time/yielding.js";
 import {
   createNode,
   machineAt,
@@ -24,6 +24,7 @@ import {
   sendToNode,
   type StartContext,
 } from "../../src/index.js";
+import { eventually } from "../support/eventually.js";
 
 type Step = { event: AnyEventObject; self: AnyActorRef };
 
@@ -395,6 +396,38 @@ test("a child reports a document's version only once its machine has the documen
     await new Promise(setImmediate);
     expect(reporters().filter((id) => !got.has(id))).toEqual([]);
   }
+});
+
+/** Makes machines' events yield until the test ends. */
+function holdEvents(): void {
+  const { compute } = computations();
+  let isHeld = true;
+  onTestFinished(() => void (isHeld = false));
+  while (!mustYield(realClock)) compute();
+  for (let count = 0; count < 1_000; count++) afterYield("event", () => isHeld && compute());
+}
+
+test("a child whose document has yielded reports no version of its former parent", async () => {
+  const here = { transport: memoryTransport(), logger: "silent" } as const;
+  const parentOptions = { ...here, path: "shop", children: [{ id: "a" }] };
+  await using child = createNode({
+    ...here,
+    path: "shop.a",
+    machine: createMachine({ invoke: { src: nodeDocument } }),
+  });
+  await using former = createNode(parentOptions);
+  await Promise.all([former.start(), child.start()]);
+  former.synchronize("prices");
+  await eventually(() => expect(former.child("a")?.status?.syncVersion).toBe(1));
+
+  holdEvents();
+  former.synchronize("new prices");
+  await eventually(() => expect(child.synced?.document).toBe("new prices"));
+  await former.stop();
+  await using parent = createNode(parentOptions);
+  await parent.start();
+  await parent.until("SYNCHRONIZED");
+  expect(parent.child("a")?.status?.syncVersion).toBe(0);
 });
 
 /** A broadcast has reached the first of several slow members. */
