@@ -1,12 +1,13 @@
 /** Checks of what callers pass, and the errors for failed steps. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import type { AnyEventObject } from "xstate";
+import type { AnyEventObject, AnyStateMachine } from "xstate";
 import { withDeadline } from "../../base/async/deadline.js";
 import { ActorError, type ActorErrorCode, InvalidOptionError } from "../../base/errors.js";
 import { shortened, textOf } from "../../base/mishaps.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
 import { toStoredError } from "../../tree/protocol/stored-error.js";
 import type { StepFailure } from "../statechart/step-failure.js";
+import { routeProblem } from "../../tree/statechart/own-routes.js";
 import { eventProblem } from "../../tree/statechart/view.js";
 import type { Clock } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
@@ -35,12 +36,19 @@ export function checkEvent(kind: string, id: string, event: unknown): asserts ev
 /** The event for the machine, or why there is none. */
 export type Validated = AnyEventObject | string;
 
-/** Applies the kind's schema. It never throws or rejects, and is synchronous if the schema is. */
+interface ValidatingKind {
+  readonly machine: AnyStateMachine;
+  readonly settings: Pick<KindSettings, "events" | "validationTimeoutMs">;
+}
+
+/** Rejects a reserved route, and applies the kind's schema. It never throws or rejects, and is synchronous if the schema is. */
 export function validateEvent(
-  { settings }: { readonly settings: Pick<KindSettings, "events" | "validationTimeoutMs"> },
+  { machine, settings }: ValidatingKind,
   event: AnyEventObject,
   clock: Clock = realClock,
 ): Validated | Promise<Validated> {
+  const problem = routeProblem(machine, event);
+  if (problem !== null) return problem;
   if (settings.events === undefined) return event;
   const failed = (why: string): string => shortened(`the event ${shortened(event.type, 100)} fails its schema: ${why}`);
   const read = (result: StandardSchemaV1.Result<AnyEventObject>): Validated =>

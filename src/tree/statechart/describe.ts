@@ -2,7 +2,8 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
 import { ROUTE_EVENT } from "../protocol/machine-events.js";
-import { isForCallers, statePath } from "./view.js";
+import { routeProblem } from "./own-routes.js";
+import { callersCanCause, isForCallers, statePath } from "./view.js";
 
 /** The states, transitions and events of a machine. */
 export interface MachineChart {
@@ -73,7 +74,7 @@ function chartOf(machine: AnyStateMachine): MachineChart {
     version: machine.version ?? null,
     states: nodes.map(describeState),
     transitions,
-    events: [...new Set(events)].toSorted(),
+    events: [...new Set(events)].filter((type) => routeProblem(machine, { type }) === null).toSorted(),
   };
 }
 
@@ -191,7 +192,7 @@ export function hasTransitionFor({ transitions }: MachineChart, type: string): b
  * Whether a machine in these states has a transition that an event of a caller can cause. `states` are the paths of all
  * active states.
  */
-export function takesEvents({ transitions }: MachineChart, states: readonly string[]): boolean {
+export function takesEvents({ transitions, events }: MachineChart, states: readonly string[]): boolean {
   const active = new Set(["", ...states]);
-  return transitions.some(({ from, event }) => active.has(from) && isForCallers(event));
+  return transitions.some(({ from, event }) => active.has(from) && callersCanCause(event, events));
 }

@@ -1,6 +1,6 @@
 /** What callers see of a user's machine, and the functions that read a state value. Shared by nodes and durable actors. */
 import type { AnyStateMachine, ContextFrom, OutputFrom, SnapshotFrom, StateValue } from "xstate";
-import { isReservedType } from "../protocol/machine-events.js";
+import { isReservedType, ROUTE_EVENT } from "../protocol/machine-events.js";
 
 /** Of the `machineState` in a row of the tree view. */
 export const STATE_LENGTH_MAX = 100;
@@ -58,6 +58,11 @@ export function isStateValue(value: unknown): value is StateValue {
 /** Whether a caller can cause a transition with this event. That of `always` is empty. */
 export function isForCallers(descriptor: string): boolean {
   return descriptor !== "" && !isReservedType(descriptor);
+}
+
+/** As `isForCallers`, in the machine whose chart lists these `events`. It may keep its routes to itself. */
+export function callersCanCause(descriptor: string, events: readonly string[]): boolean {
+  return descriptor === ROUTE_EVENT ? events.includes(descriptor) : isForCallers(descriptor);
 }
 
 /** Returns why callers may not send this event, or null if they may. */

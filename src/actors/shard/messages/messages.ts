@@ -5,6 +5,7 @@ import { countValues, encodedField, withField } from "../../../tree/protocol/enc
 import type { Meta } from "../../../tree/protocol/messages.js";
 import { decodeOrNull, decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
 import { StepFailure } from "../../statechart/step-failure.js";
+import { routeProblem } from "../../../tree/statechart/own-routes.js";
 import { eventProblem } from "../../../tree/statechart/view.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
@@ -154,7 +155,7 @@ export async function checkMessage(
   if (problem !== null) return { data, problem };
   const message = decodeMessage(data);
   if (message === null) return { data, problem: "it cannot be read" };
-  if (kind.settings.events === undefined) return { data, problem: null };
+  if (kind.settings.events === undefined) return { data, problem: routeProblem(kind.machine, message.event) };
   const event = await validateEvent(kind, message.event, clock);
   if (typeof event === "string") return { data, problem: event };
   try {
