@@ -1,21 +1,14 @@
 /** A machine of 0.10.0 that checks a PIN and then raises `xstate.route` needs no guard on the route. */
 import { describe, expect, it } from "vitest";
-import {
-  type AnyStateMachine,
-  assertEvent,
-  createMachine,
-  enqueueActions,
-  fromCallback,
-  raise,
-  sendParent,
-  setup,
-} from "xstate";
+import { type AnyStateMachine, createMachine, enqueueActions, fromCallback, raise, sendParent, setup } from "xstate";
+import { z } from "zod";
 import { actorKind, liveKind, sendToActor } from "../../src/app.js";
+import { expose } from "../../src/gateway.js";
 import { createNode, machineAt, memoryTransport, sendToNode } from "../../src/index.js";
 import { waitsOf } from "../../src/operations/observe/words.js";
 import { testActor, testApp } from "../../src/testing/index.js";
 import { describeMachine, takesEvents } from "../../src/tree/statechart/describe.js";
-import { routesItself } from "../../src/tree/statechart/own-routes.js";
+import { routeProblem } from "../../src/tree/statechart/own-routes.js";
 
 const OPTIONS = { name: "mall", logger: "silent" } as const;
 const SERVICE = { type: "xstate.route", to: "#service" } as const;
@@ -90,6 +83,28 @@ describe("a machine that routes itself", () => {
     expect(await unlocked.send("b", { type: "touch" })).toMatchObject({ value: "touched" });
   });
 
+  it("takes no route that its schema makes of another type", async () => {
+    const events = z.looseObject({ type: z.string().toLowerCase() });
+    const shouted = { ...SERVICE, type: "XSTATE.ROUTE" };
+    const kiosks = actorKind("kiosk", locked, { events });
+    await using app = await testApp({ ...OPTIONS, actors: [kiosks] });
+    await app.actors.of(kiosks).create("a", undefined);
+    await expect(app.actors.of(kiosks).send("a", shouted)).rejects.toThrow(RESERVED);
+
+    const screen = await app.live.of(liveKind("screen", locked, { events })).start("a", undefined);
+    await expect(screen.send(shouted)).rejects.toThrow(RESERVED);
+
+    const here = { transport: memoryTransport(), logger: "silent" } as const;
+    await using root = createNode({ ...here, path: "mall", machine: locked, machineOptions: { events } });
+    await root.start();
+    await expect(machineAt(root, "mall").send(shouted)).rejects.toThrow(RESERVED);
+  });
+
+  it("cannot expose its routes to browsers", () => {
+    const events = { "xstate.route": z.object({ to: z.enum(["#service"]) }) };
+    expect(() => expose(actorKind("kiosk", locked), { allow: () => true, events })).toThrow(RESERVED);
+  });
+
   it("has no route among its samples", async () => {
     await expect(testActor(actorKind("kiosk", locked), { events: [SERVICE] })).rejects.toThrow(RESERVED);
   });
@@ -103,31 +118,37 @@ describe("a machine that routes itself", () => {
   });
 });
 
-describe("routesItself", () => {
+describe("the search for the event", () => {
+  const isReserved = (machine: AnyStateMachine): boolean => routeProblem(machine, SERVICE) !== null;
   const withConfig = (config: object): AnyStateMachine => createMachine({ initial: "home", states, ...config });
 
   it.each<[string, object]>([
     ["a computed event", { entry: raise(({ event }) => ({ type: "xstate.route", to: `#${event.type}` })) }],
     ["an enqueued event", { entry: enqueueActions(({ enqueue }) => enqueue.raise({ type: "xstate.route" })) }],
+    ["a chosen type", { entry: raise(({ context }) => ({ type: context["isAllowed"] ? "xstate.route" : "denied" })) }],
     ["a callback", { invoke: { src: fromCallback(({ sendBack }) => sendBack({ type: "xstate.route", to: "#a" })) } }],
     ["a child machine", { invoke: { src: createMachine({ entry: sendParent(SERVICE) }) } }],
   ])("finds %s", (_, config) => {
-    expect(routesItself(withConfig(config))).toBe(true);
+    expect(isReserved(withConfig(config))).toBe(true);
   });
 
   it("finds a named action, also one that is provided later", () => {
     const machine = setup({ actions: { enter: () => {} } }).createMachine({ entry: "enter" });
-    expect(routesItself(machine)).toBe(false);
-    expect(routesItself(machine.provide({ actions: { enter: raise(SERVICE) } }))).toBe(true);
+    expect(isReserved(machine)).toBe(false);
+    expect(isReserved(machine.provide({ actions: { enter: raise(SERVICE) } }))).toBe(true);
   });
 
-  it("leaves the routes open of a machine that only reads the event", () => {
-    const guard = ({ event }: { event: { type: string } }): boolean => event.type === "xstate.route";
-    const actions = ({ event }: { event: { type: string } }): void => assertEvent(event, "xstate.route");
-    expect(routesItself(withConfig({ on: { "xstate.route": { guard, actions } } }))).toBe(false);
+  it("finds an action that a bundler exports through a getter", () => {
+    const actions = Object.defineProperty({}, "enter", { enumerable: true, get: () => raise(SERVICE) });
+    expect(isReserved(setup({ actions }).createMachine({}))).toBe(true);
   });
 
-  it("reads no getter or proxy in the context, and ends at a cycle", () => {
+  it("leaves the routes open of a machine that only handles the event, or has it in a constant context", () => {
+    expect(isReserved(withConfig({ on: { "xstate.route": { actions: () => {} } } }))).toBe(false);
+    expect(isReserved(withConfig({ context: { menu: [SERVICE] } }))).toBe(false);
+  });
+
+  it("reads no getter or proxy in other data, and ends at a cycle", () => {
     const { proxy, revoke } = Proxy.revocable({}, {});
     revoke();
     const inner: Record<string, unknown> = {
@@ -137,6 +158,6 @@ describe("routesItself", () => {
       },
     };
     inner["self"] = inner;
-    expect(routesItself(withConfig({ context: { inner } }))).toBe(false);
+    expect(isReserved(withConfig({ meta: { inner } }))).toBe(false);
   });
 });

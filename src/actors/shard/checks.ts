@@ -12,7 +12,7 @@ import { eventProblem } from "../../tree/statechart/view.js";
 import type { Clock } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { awaitAsWork } from "../../base/time/manual-clock.js";
-import type { KindSettings } from "../kind/actor-kind.js";
+import type { ActorKind, KindSettings } from "../kind/actor-kind.js";
 import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 
 const NAME_RULE = `a string of 1 to ${NAME_BYTES_MAX} bytes without NUL`;
@@ -36,19 +36,24 @@ export function checkEvent(kind: string, id: string, event: unknown): asserts ev
 /** The event for the machine, or why there is none. */
 export type Validated = AnyEventObject | string;
 
-interface ValidatingKind {
-  readonly machine: AnyStateMachine;
-  readonly settings: Pick<KindSettings, "events" | "validationTimeoutMs">;
+/** As `applySchema`, and then rejects a route that is reserved for the kind's machine. */
+export function validateEvent(kind: ActorKind, event: AnyEventObject, clock?: Clock): Validated | Promise<Validated> {
+  const validated = applySchema(kind, event, clock);
+  if (!(validated instanceof Promise)) return checkRoute(kind.machine, validated);
+  return validated.then((result) => checkRoute(kind.machine, result));
 }
 
-/** Rejects a reserved route, and applies the kind's schema. It never throws or rejects, and is synchronous if the schema is. */
-export function validateEvent(
-  { machine, settings }: ValidatingKind,
+/** Call it after the schema, which can change an event's type. */
+export function checkRoute(machine: AnyStateMachine, event: Validated): Validated {
+  return typeof event === "string" ? event : (routeProblem(machine, event) ?? event);
+}
+
+/** Applies the kind's schema. It never throws or rejects, and is synchronous if the schema is. */
+export function applySchema(
+  { settings }: { readonly settings: Pick<KindSettings, "events" | "validationTimeoutMs"> },
   event: AnyEventObject,
   clock: Clock = realClock,
 ): Validated | Promise<Validated> {
-  const problem = routeProblem(machine, event);
-  if (problem !== null) return problem;
   if (settings.events === undefined) return event;
   const failed = (why: string): string => shortened(`the event ${shortened(event.type, 100)} fails its schema: ${why}`);
   const read = (result: StandardSchemaV1.Result<AnyEventObject>): Validated =>

@@ -8,6 +8,7 @@ import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { callable, known, list, record } from "../../base/option-checks.js";
 import { ROUTE_EVENT } from "../../tree/protocol/machine-events.js";
+import { routeProblem } from "../../tree/statechart/own-routes.js";
 import { eventProblem, type StateOf } from "../../tree/statechart/view.js";
 
 /** What `allow` decides on. */
@@ -148,6 +149,7 @@ export function expose<
   callable("allow", options.allow);
   for (const hook of HOOKS) if (options[hook] !== undefined) callable(hook, options[hook]);
   const events = new Map(Object.entries(record("events", options.events ?? {})).map(checkRule));
+  if (events.has(ROUTE_EVENT)) checkRoutes(kind.machine);
   const emits = new Set(list("emits", options.emits ?? []).map((type, place) => checkType(`emits[${place}]`, type)));
   return Object.freeze({ kind, exposure: { ...options, events, emits } as unknown as Exposure<User> });
 }
@@ -160,6 +162,12 @@ function checkRule([type, rule]: readonly [string, unknown]): readonly [string, 
     throw new InvalidOptionError(`events.${type}`, rule, "a Standard Schema that lists the allowed values of `to`");
   if (rule === true || isSchema) return [type, rule as EventRule];
   throw new InvalidOptionError(`events.${type}`, rule, "true or a Standard Schema, such as one of zod or valibot");
+}
+
+function checkRoutes(machine: AnyStateMachine): void {
+  const problem = routeProblem(machine, { type: ROUTE_EVENT });
+  if (problem !== null)
+    throw new InvalidOptionError("events", ROUTE_EVENT, "events that callers can send", `but ${problem}`);
 }
 
 function checkType(option: string, type: string): string {

@@ -2,14 +2,13 @@
 import type { AnyEventObject } from "xstate";
 import type { Clock } from "../../../base/time/clock.js";
 import { decodePayload } from "../../../tree/protocol/payload.js";
-import { routesItself } from "../../../tree/statechart/own-routes.js";
-import { type Validated, validateEvent } from "../../shard/checks.js";
+import { applySchema, type Validated } from "../../shard/checks.js";
 import type { LiveKind } from "../live-kind.js";
 
 export class BroadcastEvent {
   readonly #bytes: Uint8Array;
   readonly #clock: Clock;
-  /** By schema, because two declarations of a kind may have the same name. A machine that routes itself rejects more. */
+  /** By schema, because two declarations of a kind may have the same name. */
   readonly #results = new Map<unknown, Validated | Promise<Validated>>();
 
   constructor(bytes: Uint8Array, clock: Clock) {
@@ -19,11 +18,11 @@ export class BroadcastEvent {
 
   /** Returns the event for the machines of a kind, or why its schema rejects it. */
   validatedFor(kind: LiveKind): Validated | Promise<Validated> {
-    const key = routesItself(kind.machine) ? kind : kind.settings.events;
-    const known = this.#results.get(key);
+    const schema = kind.settings.events;
+    const known = this.#results.get(schema);
     if (known !== undefined) return known;
-    const result = validateEvent(kind, decodePayload(this.#bytes, "event") as AnyEventObject, this.#clock);
-    this.#results.set(key, result);
+    const result = applySchema(kind, decodePayload(this.#bytes, "event") as AnyEventObject, this.#clock);
+    this.#results.set(schema, result);
     return result;
   }
 }

@@ -1,10 +1,11 @@
 /** `app.live.of(kind).room(name)`: checks the arguments of each call, and passes it on. */
+import type { AnyStateMachine, EventObject } from "xstate";
 import { unlessAborted, whenAborted } from "../../../base/async/abort.js";
 import type { WaitOptions } from "../../../base/async/deadline.js";
 import { NodeEndedError } from "../../../base/errors.js";
 import { abortSignal, known, record } from "../../../base/option-checks.js";
 import { asLongWait } from "../../../base/user-context.js";
-import { routesItself } from "../../../tree/statechart/own-routes.js";
+import { routeProblem } from "../../../tree/statechart/own-routes.js";
 import { eventProblem } from "../../../tree/statechart/view.js";
 import { checkId } from "../../shard/checks.js";
 import type { BroadcastOptions, Room, RoomChange, RoomMember } from "../api.js";
@@ -30,23 +31,22 @@ export function roomKeyOf(kind: string, name: string): string {
   return keyOf({ kind, id: name });
 }
 
-function rejectsEvents({ settings, machine }: LiveKind): boolean {
-  return settings.events !== undefined || routesItself(machine);
-}
-
 export class RoomHandle implements Room {
   readonly name: string;
   readonly #port: RoomPort;
   readonly #kind: string;
-  /** Null if the kind takes every event, or is known only by its name. */
-  readonly #checkedKind: LiveKind | null;
+  /** Null if the kind has no schema, or is known only by its name. */
+  readonly #withSchema: LiveKind | null;
+  /** Null if the kind is known only by its name. */
+  readonly #machine: AnyStateMachine | null;
   readonly #key: string;
 
   constructor(port: RoomPort, kind: LiveKind | string, name: string) {
     this.name = name;
     this.#port = port;
     this.#kind = typeof kind === "string" ? kind : kind.name;
-    this.#checkedKind = typeof kind !== "string" && rejectsEvents(kind) ? kind : null;
+    this.#withSchema = typeof kind === "string" || kind.settings.events === undefined ? null : kind;
+    this.#machine = typeof kind === "string" ? null : kind.machine;
     this.#key = roomKeyOf(this.#kind, name);
   }
 
@@ -55,11 +55,11 @@ export class RoomHandle implements Room {
     if (options.except !== undefined) checkId(options.except, "except");
     const { core } = this.#port.client;
     const subject = { kind: this.#kind, id: null };
-    const problem = eventProblem(given);
+    const problem = eventProblem(given) ?? (this.#machine && routeProblem(this.#machine, given as EventObject));
     if (problem !== null) throw liveError(subject, "ACTOR_INVALID_EVENT", problem);
     const event = encodeArgument(subject, "event", given, roomBytesOf(core));
     const shared = new BroadcastEvent(event, core.options.clock);
-    const validated = this.#checkedKind && shared.validatedFor(this.#checkedKind);
+    const validated = this.#withSchema && shared.validatedFor(this.#withSchema);
     await this.#port
       .broadcaster()
       .broadcast({ type: "broadcast", room: this.#key, event, except: options.except ?? null }, validated, shared);
