@@ -37,6 +37,11 @@ async function frontOf(port: number, host: string) {
   return { port: (front.address() as AddressInfo).port, clients };
 }
 
+/** A check that has another key pinned for one host, and accepts the others. */
+function pinnedFor(pinnedHost: string) {
+  return (host: string) => (host === pinnedHost ? new Error("not the pinned certificate") : undefined);
+}
+
 it.for<[string, string, object, boolean]>([
   ["127.0.0.1", "IP:127.0.0.1", {}, true],
   ["127.0.0.1", "DNS:localhost", {}, true],
@@ -45,6 +50,7 @@ it.for<[string, string, object, boolean]>([
   ["127.0.0.1", "DNS:localhost,IP:127.0.0.1", { servername: "broker.test" }, false],
   ["127.0.0.1", "IP:127.0.0.1", { checkServerIdentity: () => new Error("not the pinned certificate") }, false],
   ["127.0.0.1", "DNS:broker.test", { checkServerIdentity: () => undefined }, true],
+  ["127.0.0.1", "DNS:localhost", { checkServerIdentity: pinnedFor("localhost") }, false],
   ["::1", "IP:::1", {}, true],
   ["::1", "DNS:localhost", {}, true],
   ["::1", "IP:127.0.0.1", {}, false],

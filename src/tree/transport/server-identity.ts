@@ -19,21 +19,22 @@ type Identity = Pick<ConnectionOptions, "host" | "checkServerIdentity">;
 /**
  * Returns the options to add to `tls` for one attempt. The certificate must have the address, or `localhost` if the
  * address is local. A cluster announces addresses, so an announced server may also have a name from `servers`.
+ *
+ * A user's own `checkServerIdentity` still gets "localhost", as in 0.10.0. It may look up a pinned key by that name.
  */
 export function identityOf(address: DialledAddress, servers: readonly string[], tls: ConnectionOptions): Identity {
   const { hostname, tlsName = "", gossiped = false } = address;
   const isGivenByName = isIP(hostname) === 0 || (tlsName !== "" && !gossiped);
-  if (isGivenByName || Boolean(tls.servername)) return {};
+  if (isGivenByName || Boolean(tls.servername) || tls.checkServerIdentity !== undefined) return {};
   const names = [hostname];
   if (LOCAL_ADDRESS.test(hostname)) names.push("localhost");
   if (gossiped) names.push(...servers.map(hostOf).filter((host) => isIP(host) === 0));
-  const check = tls.checkServerIdentity ?? checkServerIdentity;
   return {
     host: tls.host ?? hostname,
     checkServerIdentity: (first, certificate) => {
-      const error = check(first, certificate);
+      const error = checkServerIdentity(first, certificate);
       if (!error) return undefined;
-      return names.some((name) => name !== first && !check(name, certificate)) ? undefined : error;
+      return names.some((name) => name !== first && !checkServerIdentity(name, certificate)) ? undefined : error;
     },
   };
 }
