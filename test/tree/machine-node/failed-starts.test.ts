@@ -43,6 +43,7 @@ describe("node.childFailed", () => {
     [["node.*"], 0],
     [["node.child", "*"], 0],
     [["node.*", "*"], 0],
+    [["node.child.*", "*"], 0],
     [["node.*", "node.childFailed"], 1],
     [["*"], 1],
   ])("reaches a machine that handles %j %i times", async (descriptors, expected) => {
@@ -106,6 +107,23 @@ describe("node.childFailed", () => {
     const { world, heard } = following(listing({ machine }));
     await world.run(20_000);
     expect(heard()).toEqual(["a up", "a down", "a failed"]);
+  });
+
+  it("follows the done that a late invocation has not heard yet", async () => {
+    let starts = 0;
+    const job = createMachine({
+      entry: () => void (starts++ > 0 && fail()),
+      initial: "working",
+      states: { working: { after: { 500: "over" } }, over: { type: "final" } },
+      output: 42,
+    });
+    const events: AnyEventObject[] = [];
+    const hear = ({ event }: { event: AnyEventObject }): void => void events.push(event);
+    const listening = { invoke: { src: nodeChildren }, on: { "*": { actions: hear } } };
+    const machine = createMachine({ initial: "busy", states: { busy: { after: { 20_000: "listening" } }, listening } });
+    const { world } = following({ machine, ...listing({ machine: job, restart: "permanent" }) });
+    await world.run(21_000);
+    expect(events).toMatchObject([{ status: "done", output: 42 }, { type: "node.childFailed" }]);
   });
 
   it.each(["temporary", "permanent"])(

@@ -48,7 +48,7 @@ interface News {
 interface Invocation {
   readonly send: (event: ChildEvent) => void;
   /** What was true when it began and has not been sent to it yet, by id (CHN4). */
-  readonly unsent: Map<string, ChildEvent>;
+  readonly unsent: Map<string, readonly ChildEvent[]>;
 }
 
 export class ChildNews implements ChildRunsPort {
@@ -58,8 +58,8 @@ export class ChildNews implements ChildRunsPort {
   readonly #invocations = new Set<Invocation>();
   /** By id, oldest first. */
   readonly #waiting = new Map<string, News[]>();
-  /** What a new invocation begins with, by id. */
-  readonly #current = new Map<string, ChildEvent>();
+  /** What a new invocation begins with, by id: one event, or a `done` and the failure of the next start. */
+  readonly #current = new Map<string, readonly ChildEvent[]>();
   readonly #failedStarts: FailedStarts;
   readonly #runs: ChildRuns;
 
@@ -98,7 +98,7 @@ export class ChildNews implements ChildRunsPort {
     if (status === null) return;
     if (status !== "down" && this.#runtime.owned.isActive(id)) this.#failedStarts.announced(id);
     const waiting = this.#waiting.get(id) ?? [];
-    const latest = statusOf(waiting.at(-1)?.event ?? this.#current.get(id));
+    const latest = statusOf(waiting.at(-1)?.event ?? this.#current.get(id)?.at(-1));
     if (status === "leaving" && latest === "up" && this.#isUnlisted(id)) return;
     const event: NodeChildEvent = { type: "node.child", id, status, reported, ...(status === "done" && { output }) };
     if (!isEnd(event) && latest === status) waiting.pop(); // CHN1
@@ -117,7 +117,7 @@ export class ChildNews implements ChildRunsPort {
   }
 
   removed(id: string): void {
-    const event = this.#current.get(id);
+    const event = this.#current.get(id)?.at(-1);
     if (event !== undefined && isEnd(event)) this.#current.delete(id);
   }
 
@@ -168,21 +168,30 @@ export class ChildNews implements ChildRunsPort {
   }
 
   #catchUp(invocation: Invocation, id: string): void {
-    const event = invocation.unsent.get(id);
-    if (event === undefined) return;
+    const events = invocation.unsent.get(id);
+    if (events === undefined) return;
     invocation.unsent.delete(id);
-    if (isEnd(event)) this.removed(id);
-    const isOutdated = !isEnd(event) && statusOf(this.#waiting.get(id)?.[0]?.event) === statusOf(event); // CHN1
-    if (!isOutdated) this.#send(invocation, event);
+    if (events.some(isEnd)) this.removed(id);
+    for (const event of events) {
+      const isOutdated = !isEnd(event) && statusOf(this.#waiting.get(id)?.[0]?.event) === statusOf(event); // CHN1
+      if (!isOutdated) this.#send(invocation, event);
+    }
   }
 
   #publish({ run, event }: News): void {
     const invocations = [...this.#invocations];
     const isKept = run === null ? this.#isDeclared(event.id) : statusOf(event) === "done" && run.link.isCurrent;
     const isUnheardResult = isKept && invocations.length === 0; // CHN4
-    if (!isEnd(event) || isUnheardResult) this.#current.set(event.id, event);
+    if (!isEnd(event) || isUnheardResult) this.#keep(event);
     else this.#current.delete(event.id);
     for (const invocation of invocations) this.#send(invocation, event);
+  }
+
+  /** A failure does not replace a `done`, which has the child's output. */
+  #keep(event: ChildEvent): void {
+    const kept = this.#current.get(event.id)?.[0];
+    const followsResult = kept !== undefined && statusOf(kept) === "done" && event.type === "node.childFailed";
+    this.#current.set(event.id, followsResult ? [kept, event] : [event]);
   }
 
   /** The supervisor forgets a temporary child at its end, but the node's options bound the number of those. */
