@@ -273,6 +273,20 @@ it("fails no seed for an event that is repeated after a restart, without races",
   for (const seed of seeds) expect(await failureOf(testNode(create, { subtree: true, seed, check }))).toBe("");
 });
 
+it("does not prolong a step for an event to a child that has finished, without races", async () => {
+  const warmUp = createMachine({ initial: "over", states: { over: { type: "final" } } });
+  const create = (here: Here) => {
+    let offeredAtMs = 0;
+    const entry = [() => void (offeredAtMs = here.clock.now()), sendToNode("warm", { type: "asked" })];
+    const accept = { guard: () => here.clock.now() - offeredAtMs < 800, target: "sold" };
+    const states = { idle: { on: { ask: "offered" } }, offered: { entry, on: { accept } }, sold: {} };
+    const machine = createMachine({ initial: "idle", states } as never);
+    return createNode({ path: "top", ...here, machine, children: [{ id: "warm", machine: warmUp }] });
+  };
+  const report = await testNode(create, { subtree: true, events: [{ type: "ask" }, { type: "accept" }] });
+  expect(report.unreached).toEqual([]);
+});
+
 it("crashes a descendant with every context before it says that it is complete", async () => {
   const worker = createMachine({ on: { job: {} } });
   const machine = setup({
