@@ -41,7 +41,7 @@ it("testNode shows its check the events for nodes and for both kinds of actors",
 
 it("testActor shows its check the same, and repeats none after a fault", async () => {
   const { seen, see } = recorder();
-  await testActor(actorKind("sender", machine), { events, check: ({ value }, _, messages) => see(value, messages) });
+  await testActor(actorKind("sender", machine), { events, check: (view) => see(view.value, view) });
   expect(seen).toMatchObject(BY_STATE);
 });
 
@@ -53,7 +53,7 @@ it("leaves sendToRoom out of sent", async () => {
     events,
     check: (_, situation) => count(situation),
   });
-  await testActor(actorKind("sender", broadcaster), { events, check: (_view, _chunks, messages) => count(messages) });
+  await testActor(actorKind("sender", broadcaster), { events, check: count });
   expect([...counts]).toEqual([0]);
 });
 

@@ -13,6 +13,16 @@ const wrapped: ActorTestOptions = { ...shared, check: (view, chunks) => shared.c
 await testActor(actorKind("desk", machine), wrapped);
 assert.deepEqual([...seen], ["idle"]);
 
+function isAllowed({ value }: { value: unknown }, _chunks: unknown, allowed: unknown[] = ["idle"]): void {
+  assert.ok(allowed.includes(value));
+}
+const desks = actorKind("desk", machine);
+await testActor(desks, { check: isAllowed });
+
+type Options = NonNullable<Parameters<typeof testActor<typeof machine>>[1]>;
+const wrap = (options: Options): Options => ({ ...options, check: (view, chunks) => options.check?.(view, chunks) });
+await testActor(desks, wrap({ check: (view) => assert.ok(!Object.keys(view).includes("sent")) }));
+
 const plain: MachineOptions<typeof machine> = { children: ({ context }) => context.ids.map((id) => ({ id })) };
 const withSidecar: MachineOptions<typeof machine> = {
   children: (snapshot) => (plain.children === undefined ? [] : [...plain.children(snapshot), { id: "sidecar" }]),
