@@ -273,6 +273,24 @@ it("fails no seed for an event that is repeated after a restart, without races",
   for (const seed of seeds) expect(await failureOf(testNode(create, { subtree: true, seed, check }))).toBe("");
 });
 
+it("fails no seed for an event that is repeated for a listed child, without subtree", async () => {
+  const fan = createMachine({ on: { run: { actions: sendParent({ type: "ack" }) } } });
+  const run = sendToNode("fan", { type: "run" });
+  const isDown = ({ event }: { event: AnyEventObject }): boolean => event["status"] === "down";
+  const machine = createMachine({
+    entry: run,
+    invoke: { src: nodeChildren },
+    initial: "waiting",
+    states: { waiting: { on: { ack: "acknowledged" } }, acknowledged: {} },
+    on: { "node.child": { guard: isDown, target: ".waiting", actions: run } },
+  });
+  const listed = { machineOptions: { children: () => [{ id: "fan" }] }, supervision: { template: { machine: fan } } };
+  const check: Check = (node, { view, hasStopped }): void =>
+    assert.ok(hasStopped || node.state !== "SYNCHRONIZED" || view.value === "acknowledged");
+  for (let seed = 1; seed <= 10; seed++)
+    expect(await failureOf(testNode(tree({ machine, ...listed }), { seed, check }))).toBe("");
+});
+
 it("does not prolong a step for an event to a child that has finished, without races", async () => {
   const warmUp = createMachine({ initial: "over", states: { over: { type: "final" } } });
   const create = (here: Here) => {
