@@ -109,7 +109,7 @@ describe("node.childFailed", () => {
     expect(heard()).toEqual(["a up", "a down", "a failed"]);
   });
 
-  it("follows the done that a late invocation has not heard yet", async () => {
+  it.each([false, true])("follows the done that a late invocation has not heard yet (ends it: %s)", async (reenter) => {
     let starts = 0;
     const job = createMachine({
       entry: () => void (starts++ > 0 && fail()),
@@ -119,7 +119,7 @@ describe("node.childFailed", () => {
     });
     const events: AnyEventObject[] = [];
     const hear = ({ event }: { event: AnyEventObject }): void => void events.push(event);
-    const listening = { invoke: { src: nodeChildren }, on: { "*": { actions: hear } } };
+    const listening = { invoke: { src: nodeChildren }, on: { "*": { actions: hear, target: "listening", reenter } } };
     const machine = createMachine({ initial: "busy", states: { busy: { after: { 20_000: "listening" } }, listening } });
     const { world } = following({ machine, ...listing({ machine: job, restart: "permanent" }) });
     await world.run(21_000);

@@ -171,8 +171,9 @@ export class ChildNews implements ChildRunsPort {
     const events = invocation.unsent.get(id);
     if (events === undefined) return;
     invocation.unsent.delete(id);
-    if (events.some(isEnd)) this.removed(id);
     for (const event of events) {
+      if (!this.#invocations.has(invocation)) return;
+      if (isEnd(event)) this.#forget(event);
       const isOutdated = !isEnd(event) && statusOf(this.#waiting.get(id)?.[0]?.event) === statusOf(event); // CHN1
       if (!isOutdated) this.#send(invocation, event);
     }
@@ -192,6 +193,12 @@ export class ChildNews implements ChildRunsPort {
     const kept = this.#current.get(event.id)?.[0];
     const followsResult = kept !== undefined && statusOf(kept) === "done" && event.type === "node.childFailed";
     this.#current.set(event.id, followsResult ? [kept, event] : [event]);
+  }
+
+  #forget(end: ChildEvent): void {
+    const rest = this.#current.get(end.id)?.filter((event) => event !== end) ?? [];
+    if (rest.length === 0) this.#current.delete(end.id);
+    else this.#current.set(end.id, rest);
   }
 
   /** The supervisor forgets a temporary child at its end, but the node's options bound the number of those. */
