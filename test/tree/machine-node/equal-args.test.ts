@@ -28,6 +28,10 @@ it.each<[string, (text: string) => unknown]>([
   ["a collection in an instance", (text) => new Settings(query(text))],
   ["a collection in a map", (text) => new Map([["all", query(text)]])],
   ["a map with other keys", (text) => new Map([[{ id: 1 }, text]])],
+  ["a field with a symbol as its key", (text) => ({ [Symbol.for("like")]: text })],
+  ["an array with holes", (text) => Object.assign([], text === "a" ? { 1: "x" } : { 0: "x", 1: "x" })],
+  ["an array with a field", (text) => Object.assign([1], { text })],
+  ["a map with a field", (text) => Object.assign(new Map(), { text })],
   ["a cycle", cyclic],
   ["bytes", (text) => Buffer.from(text)],
 ])("compares %s by content", (_, make) => {
@@ -39,6 +43,10 @@ it("takes Headers that have been read for equal to new ones", () => {
   const used = new Headers({ Accept: "text/csv" });
   expect([...used]).toHaveLength(1);
   expect(areEqual(used, new Headers({ accept: "text/csv" }))).toBe(true);
+});
+
+it("takes 0 for equal to -0 in flat args", () => {
+  expect(areEqual({ offset: 0 }, { offset: -0 })).toBe(true);
 });
 
 it("reads no getter of a class", () => {
@@ -58,6 +66,7 @@ it.each([
   [{ a: undefined }, {}],
   [[1], { 0: 1 }],
   [[1], [1, undefined]],
+  [[1], class Seats extends Array {}.of(1)],
   [new Client(), {}],
 ])("tells %o from %o", (one, other) => {
   expect(areEqual(one, other, true)).toBe(false);

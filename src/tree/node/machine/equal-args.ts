@@ -29,13 +29,18 @@ function compare(one: unknown, other: unknown, byCode: boolean, met: Map<unknown
 
 /** The fields of an object, or the items of a collection. Null for a value that is compared as a whole. */
 function partsOf(value: unknown): ReadonlyMap<unknown, unknown> | null {
-  if (Array.isArray(value)) return new Map(value.entries());
-  if (value instanceof Map) return [...value.keys()].some((key) => typeof key === "object") ? null : value;
+  if (Array.isArray(value)) return isPlainArray(value) ? new Map(value.entries()) : null;
+  if (value instanceof Map) return isSimpleMap(value) ? value : null;
   const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
   const isCollection = (tag === "Headers" || tag === "URLSearchParams") && Symbol.iterator in (value as object);
   if (isCollection) return new Map([...(value as Iterable<unknown>)].entries());
   const fields: Record<PropertyKey, unknown> | null = tag === "Object" ? { ...(value as object) } : null;
   return fields && new Map(Reflect.ownKeys(fields).map((key) => [key, fields[key]]));
+}
+
+/** Whether it has no fields of its own, and no objects as keys. */
+function isSimpleMap(map: ReadonlyMap<unknown, unknown>): boolean {
+  return Reflect.ownKeys(map).length === 0 && ![...map.keys()].some((key) => typeof key === "object");
 }
 
 interface Difference {
@@ -52,16 +57,46 @@ export function differences(one: unknown, other: unknown, field = "args", depth 
   return keys.flatMap((key) => differences(ones.get(key), others.get(key), `${field}.${String(key)}`, depth + 1));
 }
 
-/** Whether both are equal as plain data, in which everything else counts by identity. */
-export function isPlainCopy(one: unknown, other: unknown, depth = 0): boolean {
+/** Whether two entries of a list are equal as plain data, in which everything else counts by identity. */
+export function isEntryCopy(one: unknown, other: unknown): boolean {
+  return one === other || haveEqualFields(one, other, isPlainCopy);
+}
+
+/** Flat objects are not searched for symbols, which would take longer than all the rest. */
+function isPlainCopy(one: unknown, other: unknown): boolean {
+  return one === other || haveEqualFields(one, other, isIdentical) || isDeepCopy(one, other, 0);
+}
+
+function isIdentical(one: unknown, other: unknown): boolean {
+  return one === other;
+}
+
+function isDeepCopy(one: unknown, other: unknown, depth: number): boolean {
   if (Object.is(one, other)) return true;
   if (depth === ARGS_DEPTH_MAX) return false;
-  if (Array.isArray(one) && Array.isArray(other))
-    return one.length === other.length && one.every((item, at) => isPlainCopy(item, other[at], depth + 1));
+  const isCopied = (part: unknown, otherPart: unknown): boolean => isDeepCopy(part, otherPart, depth + 1);
+  if (isPlainArray(one) && isPlainArray(other))
+    return one.length === other.length && one.every((item, at) => isCopied(item, other[at]));
+  return haveEqualFields(one, other, isCopied) && !hasSymbols(one) && !hasSymbols(other);
+}
+
+/** False unless both are plain objects. */
+function haveEqualFields(one: unknown, other: unknown, isEqual: (one: unknown, other: unknown) => boolean): boolean {
   if (!isPlain(one) || !isPlain(other)) return false;
   const keys = Object.keys(one);
-  const isCopied = (key: string): boolean => key in other && isPlainCopy(one[key], other[key], depth + 1);
-  return keys.length === Object.keys(other).length && keys.every(isCopied);
+  return (
+    keys.length === Object.keys(other).length && keys.every((key) => key in other && isEqual(one[key], other[key]))
+  );
+}
+
+/** Whether it is an array of no subclass, without holes or further fields. */
+function isPlainArray(value: unknown): value is readonly unknown[] {
+  if (!Array.isArray(value) || Object.getPrototypeOf(value) !== Array.prototype) return false;
+  return Object.keys(value).length === value.length && !hasSymbols(value);
+}
+
+function hasSymbols(value: unknown): boolean {
+  return Object.getOwnPropertySymbols(value).length > 0;
 }
 
 export function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
