@@ -1,10 +1,10 @@
 /** Nothing leaves a durable step before its commit. */
 import { describe, expect, it } from "vitest";
-import { type AnyStateMachine, assign, createMachine, enqueueActions, spawnChild } from "xstate";
+import { type AnyStateMachine, assign, cancel, createMachine, enqueueActions, spawnChild } from "xstate";
 import { actorKind, actors } from "../../../src/actors.js";
 import { callLive, enqueueTask, fromTask, sendToActor, sendToRoom } from "../../../src/app.js";
 import { callTree, sendToNode } from "../../../src/index.js";
-import { testApp } from "../../../src/testing/index.js";
+import { testActor, testApp } from "../../../src/testing/index.js";
 import { quiet } from "../live/kit.js";
 import { CREATE, mail, note, receivers, sender, tree } from "./kit.js";
 
@@ -108,4 +108,20 @@ it("delivers the events of the last steps before its host stops", async () => {
   );
   await cluster.settle(send("finish").then(() => worker.stop()));
   expect(heard).toMatchObject({ node: ["a"], live: ["a"] });
+});
+
+describe("a delayed sendToNode", () => {
+  const delayed = sendToNode("site", NOTE, { delay: 30, id: "reminder" });
+
+  it.each([
+    ["cancels it", sender(delayed, cancel("reminder")), "go"],
+    ["finishes the actor", sender(delayed), "finish"],
+  ])("does not fail a step that %s", async (_, machine, type) => {
+    await expect(testActor(actorKind("sender", machine), { events: [{ type }] })).resolves.toBeDefined();
+  });
+
+  it("fails testActor with the remedy if it outlives its step", async () => {
+    const test = testActor(actorKind("sender", sender(delayed)), { events: [{ type: "go" }] });
+    await expect(test).rejects.toThrow("wait with after");
+  });
 });
