@@ -278,3 +278,15 @@ it("logs an event for a singleton's alias from a node outside the replicas as dr
   await fleet.world.run(15_000);
   expect([heard.node, warnings]).toMatchObject([[], [{ event: "machine.dropped" }]]);
 });
+
+it("delays a stop only once for a message that cannot be delivered", async () => {
+  const { add, tell, cluster, world, durable } = await tree();
+  const site = await add("site", { machine: sender(sendToActor(durable, "x", note, CREATE)) });
+  world.network.hold("host");
+  await tell("shop.site", "go", 1);
+  let hasStopped = false;
+  const stopped = site.stop().then(() => (hasStopped = true));
+  await world.run(3_000);
+  expect(hasStopped).toBe(true);
+  await cluster.settle(stopped);
+});
