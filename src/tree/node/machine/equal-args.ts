@@ -92,7 +92,8 @@ function haveEqualFields(one: unknown, other: unknown, isEqual: (one: unknown, o
 /** Whether it is an array of no subclass, without holes or further fields. */
 function isPlainArray(value: unknown): value is readonly unknown[] {
   if (!Array.isArray(value) || Object.getPrototypeOf(value) !== Array.prototype) return false;
-  return Object.keys(value).length === value.length && !hasSymbols(value);
+  // `Object.keys` would make a string for each index.
+  return Object.values(value).length === value.length && !hasSymbols(value);
 }
 
 function hasSymbols(value: unknown): boolean {
