@@ -12,6 +12,9 @@ cd "$work"
 for entry in index nats raft services workflows actors postgres app gateway browser; do
   if [ -f "src/$entry.ts" ]; then echo "export * from \"./src/$entry.js\";"; fi
 done >index.ts
+# A release has local sessions only on its own transports. This lets a test declare a simulated one as such.
+own=src/tree/transport/own-transports
+if [ -f "$own.ts" ]; then echo "export { markAsOwn } from \"./$own.js\";" >>index.ts; fi
 # The bundle loads ajv with `require`, which an ES module lacks.
 banner='import { createRequire } from "node:module"; const require = createRequire(import.meta.url);'
 "$root/node_modules/.bin/esbuild" index.ts --banner:js="$banner" --bundle --minify --keep-names --format=esm --platform=node --target=node20 --packages=external --outfile=index.js
