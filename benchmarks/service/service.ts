@@ -33,13 +33,12 @@ export const service: Bench = {
   warmUps: 0,
   long: { runs: 3 },
   baseline: PLAIN,
-  // The ratios to the other build are meant for 0.10.0, whose local children talk through the server.
   goals: {
     [`${THIS}, an event, messages`]: { of: "value", is: "<=", limit: 2.5 },
-    [`${THIS}, an idle child's second, CPU`]: { of: "ratio", is: "<=", limit: 0.4, against: OTHER },
+    [`${THIS}, an idle child's second, CPU`]: { of: "ratio", is: "<=", limit: 1.1, against: OTHER },
     [`${THIS}, whole service, CPU`]: [
       { of: "ratio", is: "<=", limit: 3 },
-      { of: "ratio", is: "<=", limit: 0.6, against: OTHER },
+      { of: "ratio", is: "<=", limit: 1.1, against: OTHER },
     ],
     [`${THIS}, ${HEAP}`]: { of: "value", is: "<=", limit: 22_000 },
   },

@@ -40,6 +40,7 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
 it.for([
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
+  ["b4eaf577", "current"],
   ["e6e273f1", "current"],
   ["cc7d8752", "current"],
   ["e67a37e7", "current"],

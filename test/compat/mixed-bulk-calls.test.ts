@@ -6,6 +6,8 @@ import { loadRelease, PREVIOUS } from "./releases.js";
 it.for([
   [PREVIOUS, "current"],
   ["current", PREVIOUS],
+  ["b4eaf577", "current"],
+  ["current", "b4eaf577"],
   ["e6e273f1", "current"],
   ["current", "e6e273f1"],
   ["cc7d8752", "current"],

@@ -8,6 +8,7 @@ import { loadRelease, PREVIOUS } from "./releases.js";
 it.for([
   [PREVIOUS, "current"],
   ["current", PREVIOUS],
+  ["current", "b4eaf577"],
   ["current", "e6e273f1"],
   ["current", "cc7d8752"],
   ["current", "e67a37e7"],

@@ -19,6 +19,7 @@ const machine = setup({
 
 const PAIRS = [
   PREVIOUS,
+  "b4eaf577",
   "e6e273f1",
   "cc7d8752",
   "e67a37e7",

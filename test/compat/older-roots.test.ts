@@ -40,7 +40,7 @@ test.for(OLDER)("under a root of %s, the services reject with an error that name
   await expect(current.workstreams(node).open("docs")).rejects.toMatchObject(TOO_OLD);
 });
 
-test.for([PREVIOUS, "e6e273f1", "cc7d8752", "e67a37e7", "60b15800", "d39edd44", ...OLDER])(
+test.for([PREVIOUS, "b4eaf577", "e6e273f1", "cc7d8752", "e67a37e7", "60b15800", "d39edd44", ...OLDER])(
   "a client of %s creates and runs a task under this root",
   async (name) => {
     const older = await loadRelease(name);

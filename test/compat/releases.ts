@@ -13,8 +13,8 @@ import { entryPointsOf, importAll, type Release } from "./entry-points.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** The latest release, 0.10.0. */
-export const PREVIOUS = "b4eaf577";
+/** The latest release, 0.11.0. */
+export const PREVIOUS = "86c32b17";
 
 /**
  * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it

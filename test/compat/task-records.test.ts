@@ -52,7 +52,17 @@ async function expectRecords(tasks: Tasks, created: readonly string[]): Promise<
   expect(await tasks.list({ limit: 2 * FLOOD })).toHaveLength(created.length + FLOOD);
 }
 
-const OLDER = ["e6e273f1", "cc7d8752", "e67a37e7", "60b15800", "d39edd44", "ca6f2a5a", "14d962d3", "ffb50437"];
+const OLDER = [
+  "b4eaf577",
+  "e6e273f1",
+  "cc7d8752",
+  "e67a37e7",
+  "60b15800",
+  "d39edd44",
+  "ca6f2a5a",
+  "14d962d3",
+  "ffb50437",
+];
 
 test.for(OLDER)("after an upgrade from %s, unfinished tasks run once, and ended ones stay", async (name) => {
   const created = typesOf(1).flatMap(idsOf);

@@ -35,6 +35,7 @@ async function start(version: Version, options: Omit<NodeOptions, "transport">):
 
 const RELEASES = [
   PREVIOUS,
+  "b4eaf577",
   "e6e273f1",
   "cc7d8752",
   "e67a37e7",

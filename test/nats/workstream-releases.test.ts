@@ -29,6 +29,7 @@ it.each([
   [PREVIOUS, "current"],
   ["current", "13405a03"],
   ["current", "ffb50437"],
+  ["current", "b4eaf577"],
   ["current", "e6e273f1"],
   ["current", "cc7d8752"],
   ["current", "e67a37e7"],

@@ -175,6 +175,7 @@ describe("after a restore", () => {
   test.for([
     { release: "current", namesLog: true },
     { release: PREVIOUS, namesLog: false },
+    { release: "b4eaf577", namesLog: false },
     { release: "e6e273f1", namesLog: false },
     { release: "cc7d8752", namesLog: false },
   ])("tasks in the backlog count until they end, with a backup of $release", async ({ release, namesLog }) => {

@@ -60,7 +60,7 @@ describe.each(["PostgreSQL", "the store"])("on %s", (kind) => {
   });
 
   // Release 0.6.0 (60b15800) stores no rank and no ancestry.
-  it.each([PREVIOUS, "e6e273f1", "cc7d8752", "e67a37e7", "60b15800"])(
+  it.each([PREVIOUS, "b4eaf577", "e6e273f1", "cc7d8752", "e67a37e7", "60b15800"])(
     "release %s and this one continue each other's queued children",
     async (name) => {
       const { start, errors } = await deploy();
