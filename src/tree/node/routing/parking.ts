@@ -11,8 +11,8 @@ import type { NodeCore } from "../core/core.js";
 export interface Condition {
   /** Calls back once, when the wait is over. Returns the function that cancels it. */
   when(callback: () => void): () => void;
-  /** The message of the rejection when too many commands wait. */
-  readonly whyOverloaded: string;
+  /** The message of the rejection when `queueMax` commands wait. Null if the sender's credit bounds their number. */
+  readonly whyOverloaded: string | null;
   /** The message of the rejection at the deadline. */
   readonly whyLate: string;
 }
@@ -40,10 +40,14 @@ export class Parking {
   }
 
   /** Calls `start` with the time left, milliseconds, once the wait is over. */
-  park(message: CommandRun, sink: CallSink, condition: Condition, start: (deadlineMs: number) => void): void {
-    const { commandId, deadlineMs } = message;
+  park(
+    { commandId, deadlineMs }: Pick<CommandRun, "commandId" | "deadlineMs">,
+    sink: CallSink,
+    condition: Condition,
+    start: (deadlineMs: number) => void,
+  ): void {
     if (this.#parked.has(commandId)) return;
-    if (this.#parked.size >= this.#core.options.queueMax) {
+    if (condition.whyOverloaded !== null && this.#parked.size >= this.#core.options.queueMax) {
       return sink.settle(refused("OVERLOADED", condition.whyOverloaded), commandId);
     }
     const deadlineAtMs = this.#core.now() + deadlineMs;
