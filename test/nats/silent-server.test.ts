@@ -57,6 +57,24 @@ test("a child moves past silent servers before its parent gives it up", async ()
   expect(seen).toEqual([false, true]);
 });
 
+test("a root with only its own children keeps checking its server, and leaves a silent one", async () => {
+  await using server = await startNatsServer();
+  await using first = await startTcpProxy(server.port);
+  await using second = await startTcpProxy(server.port);
+  const transport = await connectThrough(server.port, first, second);
+  const options = { transport, heartbeat: { minMs: 50, maxMs: 100 }, logger: "silent" } as const;
+  const children = [{ id: "a", start: () => createNode({ path: "t.a", ...options }) }];
+  await using root = createNode({ path: "t", ...options, children });
+  await root.start();
+  await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  const seen = changesOf(transport);
+  const check = vi.spyOn(transport, "check");
+  // The client's own pings, 5 s apart, could not cause so many.
+  await vi.waitFor(() => expect(check.mock.calls.length).toBeGreaterThan(PATIENCE_MS / 5_000 + 1), PATIENTLY);
+  first.pause();
+  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
+});
+
 test("a client returns to its server after a pause if all other addresses are out of reach", async () => {
   await using server = await startNatsServer();
   await using first = await startTcpProxy(server.port);

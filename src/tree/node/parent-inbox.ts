@@ -12,12 +12,14 @@ import type { PeerClock } from "../session/peer-clock.js";
 import { reserveMs } from "../../base/time/reserve.js";
 import type { UplinkPort } from "./parent/uplink.js";
 import { tellParentSession } from "./core/services.js";
+import { HeldDocument } from "./heartbeat/held-document.js";
 import { supervisedAutonomyError } from "./options/resolve-options.js";
 import type { NodeParts } from "./node-parts.js";
 import { dismissedNodes } from "./server-closer.js";
 
 export class ParentInbox implements UplinkPort {
   readonly #port: NodeParts;
+  #held: HeldDocument | null = null;
 
   constructor(port: NodeParts) {
     this.#port = port;
@@ -55,7 +57,9 @@ export class ParentInbox implements UplinkPort {
   opened({ budgetMs, sameParent }: { readonly budgetMs: number; readonly sameParent: boolean }): void {
     const { core, coordinator, uplink, work } = this.#port;
     core.log.info({ event: "session.opened", path: core.path, epoch: formatEpoch(core.epoch) }, "session opened");
+    this.#dropHeldDocument();
     if (uplink !== null) this.#port.leaseChain.follow(uplink.parentBoot);
+    this.#port.children.parentChanged({ hasParent: true });
     core.commander = (uplink?.channel?.version ?? 0) < VERSION_WITH_ORIGINS ? null : core.parentPath;
     if (uplink?.isFollowed === true) this.#port.reporter.introduceRun();
     work.parentOpened({ sameParent });
@@ -94,6 +98,7 @@ export class ParentInbox implements UplinkPort {
   lost(): void {
     const { coordinator, core, uplink } = this.#port;
     coordinator.send({ type: "uplink.lost" });
+    this.#port.children.parentChanged({ hasParent: false });
     this.#port.lease.reconsider();
     const { onOrphaned, shutdownTimeoutMs } = core.options;
     if (onOrphaned !== "stop" || uplink?.channel !== null) return;
@@ -103,11 +108,14 @@ export class ParentInbox implements UplinkPort {
 
   /** Without a parent the orphan policy decides what goes on. */
   closed(): void {
+    this.#dropHeldDocument();
+    this.#port.children.parentChanged({ hasParent: false });
     this.#port.work.parentClosed();
     this.#port.lease.reconsider();
   }
 
   regained(): void {
+    this.#port.children.parentChanged({ hasParent: true });
     this.#port.coordinator.send({ type: "uplink.opened" });
     this.#port.lease.reconsider();
   }
@@ -129,6 +137,24 @@ export class ParentInbox implements UplinkPort {
   }
 
   #synced(message: SyncFull): void {
+    const { leaseChain } = this.#port;
+    if (this.#held === null && leaseChain.permitsDocument()) return this.#takeDocument(message);
+    this.#held ??= new HeldDocument(leaseChain, (messages) => this.#release(messages));
+    this.#held.add(message);
+  }
+
+  #release(messages: readonly SyncFull[]): void {
+    this.#held = null;
+    for (const message of messages) this.#synced(message);
+  }
+
+  /** The next session brings the latest document. */
+  #dropHeldDocument(): void {
+    this.#held?.cancel();
+    this.#held = null;
+  }
+
+  #takeDocument(message: SyncFull): void {
     const { core, reporter, work } = this.#port;
     const { synchronizer } = work;
     const news = synchronizer.take(message);

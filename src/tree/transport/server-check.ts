@@ -5,6 +5,12 @@
  */
 import type { Clock } from "../../base/time/clock.js";
 import { whenSilent } from "../../base/time/silence.js";
+import type { Transport } from "./transport.js";
+
+/** Has a transport that could move to another server check its present one. Other transports do nothing. */
+export function checkForMove(transport: Transport & { checkForMove?(): void }): void {
+  transport.checkForMove?.();
+}
 
 export interface ServerCheckPort {
   readonly clock: Clock;

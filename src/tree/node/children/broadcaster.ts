@@ -18,6 +18,7 @@ import type { Channel } from "../../session/channel.js";
 import { broadcastFrame, type FrameLetter } from "../../session/frame-letter.js";
 import { isTimed } from "../../session/lateness.js";
 import { isWide } from "../../session/wide.js";
+import { checkForMove } from "../../transport/server-check.js";
 import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
 import { type Clock, randomId } from "../../../base/time/clock.js";
 import type { NodeCore, Outlet } from "../core/core.js";
@@ -50,6 +51,7 @@ export interface BroadcasterPort {
   /** Those of them that run in other threads. */
   readonly distantCount: number;
   readonly areLocal: boolean;
+  readonly hasParent: boolean;
   open(): Iterable<ChildLink>;
 }
 
@@ -162,16 +164,23 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
 
   /** A node without a parent is heard only by its broadcasts. Call this before they may stay in its thread. */
   beginSigns({ signTimers }: LocalSessions): void {
-    this.#signTimer = signTimers.add(this, this.#core.options.heartbeat.maxMs);
+    this.#signTimer ??= signTimers.add(this, this.#core.options.heartbeat.maxMs);
+  }
+
+  endSigns(): void {
+    this.#signTimer?.delete(this);
+    this.#signTimer = null;
   }
 
   showLife(): void {
     if (!this.#port.areLocal) return;
+    // It hears no peer through the server, whose silence would make it check.
+    if (!this.#port.hasParent) checkForMove(this.#core.options.transport);
     this.#core.publish(this.#outlet, broadcastFrame([{ kind: "heartbeat.ack", seq: 0 }], this.session, this.clock));
   }
 
   close(): void {
-    this.#signTimer?.delete(this);
+    this.endSigns();
     this.#log = [];
     this.#refills.stop();
     this.#acknowledger?.close();

@@ -14,6 +14,7 @@
  *      both the head and the called node have the policy `pause`.
  * LSC7. Local sessions outlast an outage, in which the head may be replaced. Calls between the nodes of its subtree then
  *      go on only if both the head and the called node have the policy `continue`.
+ * LSC8. Documents within the subtree wait in such an outage only if the head has another policy, and can be replaced.
  */
 import type { Clock } from "../../../base/time/clock.js";
 import type { Call } from "../../calls/call.js";
@@ -38,7 +39,7 @@ export class LeaseChain {
   #parent: LeaseChain | null = null;
   /** The children that hold handlers back, or whose descendants do. */
   #waiting: Set<LeaseChain> | null = null;
-  /** The commands that wait to be relayed, in their order (LSC5). */
+  /** The commands that wait to be relayed, in their order (LSC5), and a document that waits (LSC8). */
   #relays: Set<() => void> | null = null;
   /** The node has ended, and another process has or may have its path. */
   #isRevoked = false;
@@ -95,7 +96,23 @@ export class LeaseChain {
     return runningByClock.get(core.options.clock)?.has(child.boot) === true;
   }
 
-  /** Calls back once, when `permitsRelay` may have changed. Returns the function that cancels it. */
+  /** Whether the call has come through the head's parent. */
+  isFromOutside(call: Call): boolean {
+    const caller = this.#callerOf(call);
+    return caller === null || pathBelow(this.#head().#port.core.path, caller) === null;
+  }
+
+  /** Whether the node may take a document of its parent now (LSC8). */
+  permitsDocument(): boolean {
+    if (this.#port.core.localSessions === null || this.#parent === null) return true;
+    const head = this.#head();
+    const { core, lease } = head.#port;
+    if (core.options.onOrphaned === "continue" || core.takesOwnEpoch || this.#isInReplica) return true;
+    if (head.#isRevoked) return false;
+    return core.isOver || !lease.checkCutOff();
+  }
+
+  /** Calls back once, when `permitsRelay` or `permitsDocument` may have changed. Returns the function that cancels it. */
   whenResumed(relay: () => void): () => void {
     const relays = (this.#relays ??= new Set());
     relays.add(relay);
@@ -161,9 +178,8 @@ export class LeaseChain {
     const { core, lease } = head.#port;
     const pauses = core.options.onOrphaned === "pause" && this.#port.core.options.onOrphaned === "pause";
     if (!pauses && !lease.isUnconfirmed) return true; // LSC6
-    const caller = this.#callerOf(call);
-    const isFromSubtree = caller !== null && pathBelow(core.path, caller) !== null;
-    return isFromSubtree && (core.options.supervision.isOfReplica || (lease.isOrphaned && !pauses)); // LSC3, LSC6
+    if (this.isFromOutside(call)) return false;
+    return core.options.supervision.isOfReplica || (lease.isOrphaned && !pauses); // LSC3, LSC6
   }
 
   #isValidForDescendants(nowMs: number): boolean {
