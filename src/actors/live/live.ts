@@ -11,6 +11,7 @@ import { liveAnswers } from "../directory/live-protocol.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { socketOwners } from "../../tree/node/server-closer.js";
+import { warnOfUnlistedRoutes } from "../../tree/statechart/routes-option.js";
 import { answerItems } from "./answer-send.js";
 import type { LiveActors, LiveActorsOf, LiveEnd, LiveHandle, LiveView } from "./api.js";
 import { clientOf, type LiveClient } from "./client.js";
@@ -136,11 +137,12 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
       throw new NodeEndedError(core.path, "start the live actor in another replica");
     const actor = new LiveActor(this, kind, id, this.#starts + 1, input);
     const earlier = this.#actors.get(actor);
-    const { actorsMax } = kind.settings;
+    const { actorsMax, routes } = kind.settings;
     if (earlier === undefined && this.#actors.sizeOf(kind.name) >= actorsMax)
       throw liveError(actor, "ACTOR_OVERLOADED", `${core.path} already runs ${actorsMax} of this kind (actorsMax)`);
     const whyFull = earlier === undefined ? memoryOf(core).whyFull(ADMISSION_SHARE) : null;
     if (whyFull !== null) throw liveError(actor, "ACTOR_OVERLOADED", whyFull);
+    if (routes === undefined) warnOfUnlistedRoutes(core, kind.machine, "the option routes of liveKind");
     memoryOf(core).addActorBytes(ACTOR_BYTES);
     this.#starts++;
     this.#serve();

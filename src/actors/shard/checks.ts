@@ -38,14 +38,26 @@ export type Validated = AnyEventObject | string;
 
 /** As `applySchema`, and then rejects a route that is reserved for the kind's machine. */
 export function validateEvent(kind: ActorKind, event: AnyEventObject, clock?: Clock): Validated | Promise<Validated> {
-  const validated = applySchema(kind, event, clock);
-  if (!(validated instanceof Promise)) return checkRoute(kind.machine, validated);
-  return validated.then((result) => checkRoute(kind.machine, result));
+  return thenCheckRoute(kind, applySchema(kind, event, clock));
+}
+
+/** As `checkRoute`, for the result of a schema that may be asynchronous. */
+export function thenCheckRoute(
+  kind: RoutedKind,
+  validated: Validated | Promise<Validated>,
+): Validated | Promise<Validated> {
+  if (!(validated instanceof Promise)) return checkRoute(kind, validated);
+  return validated.then((result) => checkRoute(kind, result));
+}
+
+interface RoutedKind {
+  readonly machine: AnyStateMachine;
+  readonly settings: Pick<KindSettings, "routes">;
 }
 
 /** Call it after the schema, which can change an event's type. */
-export function checkRoute(machine: AnyStateMachine, event: Validated): Validated {
-  return typeof event === "string" ? event : (routeProblem(machine, event) ?? event);
+export function checkRoute({ machine, settings }: RoutedKind, event: Validated): Validated {
+  return typeof event === "string" ? event : (routeProblem(machine, event, settings.routes) ?? event);
 }
 
 /** Applies the kind's schema. It never throws or rejects, and is synchronous if the schema is. */

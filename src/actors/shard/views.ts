@@ -105,7 +105,11 @@ export function withUndelivered(
   return { ...explanation, summary: extend(summary), shortSummary: extend(shortSummary), undelivered };
 }
 
-function summaryOf({ machine }: ActorKind, record: ActorRecord, nameOf: (handoff: ActorHandoff) => string): string {
+function summaryOf(
+  { machine, settings }: ActorKind,
+  record: ActorRecord,
+  nameOf: (handoff: ActorHandoff) => string,
+): string {
   const { pause, timers, invocations, retries } = record;
   const leaves = innermostStates(record.states);
   const where = leaves.length === 0 ? "" : ` in ${leaves.join(", ")}`;
@@ -123,7 +127,7 @@ function summaryOf({ machine }: ActorKind, record: ActorRecord, nameOf: (handoff
       return handoff ? nameOf(handoff) : `the invocation ${path.join("/")}`;
     }),
     ...timers.slice(0, 1).map(({ dueAtMs }) => `a timer at ${timeOf(dueAtMs)}`),
-    ...(takesEvents(describeMachine(machine), record.states) ? ["an event"] : []),
+    ...(takesEvents(describeMachine(machine, settings.routes), record.states) ? ["an event"] : []),
   ];
   if (awaited.length === 0) return `It stays${where}, where it handles no events and waits for nothing.`;
   return `It waits${where} for ${awaited.join(" or ")}.`;

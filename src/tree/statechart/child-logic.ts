@@ -17,9 +17,14 @@ function invokedLogicOf(node: AnyStateNode): [string, unknown][] {
 
 /** Whether the machine, or a machine below it, has this logic. */
 export function usesLogic(machine: AnyStateMachine, logic: unknown): boolean {
+  return allLogicOf(machine).has(logic);
+}
+
+/** Returns the machine, and all logic below it at any depth. */
+export function allLogicOf(machine: AnyStateMachine): ReadonlySet<unknown> {
   const found = new Set<unknown>([machine]);
   for (const each of found) {
     if (isMachine(each)) for (const [, child] of childLogicOf(each)) found.add(child);
   }
-  return found.has(logic);
+  return found;
 }

@@ -2,7 +2,7 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
 import { ROUTE_EVENT } from "../protocol/machine-events.js";
-import { routeProblem } from "./own-routes.js";
+import { closedRoutesProblem, type Routes } from "./own-routes.js";
 import { callersCanCause, isForCallers, statePath } from "./view.js";
 
 /** The states, transitions and events of a machine. */
@@ -58,24 +58,33 @@ export function isMachine(value: unknown): value is AnyStateMachine {
   return hasMethods && typeof propertyOf(value, "root") === "object";
 }
 
-/** Returns the chart of a machine. It is computed once per machine. */
-export function describeMachine(machine: AnyStateMachine): MachineChart {
+/** Returns the chart of a machine. It is computed once per machine. `routes` decides whether callers can send a route. */
+export function describeMachine(machine: AnyStateMachine, routes?: Routes): MachineChart {
   const chart = charts.get(machine) ?? chartOf(machine);
   charts.set(machine, chart);
-  return chart;
+  return routes === undefined ? chart : { ...chart, events: callersEventsOf(machine, chart.transitions, routes) };
 }
 
 function chartOf(machine: AnyStateMachine): MachineChart {
   const nodes = withDescendants(machine.root);
   const transitions = nodes.flatMap(transitionsOf);
-  const events = transitions.map(({ event }) => event).filter((type) => isForCallers(type) && !type.endsWith("*"));
   return {
     id: machine.id,
     version: machine.version ?? null,
     states: nodes.map(describeState),
     transitions,
-    events: [...new Set(events)].filter((type) => routeProblem(machine, { type }) === null).toSorted(),
+    events: callersEventsOf(machine, transitions),
   };
+}
+
+function callersEventsOf(
+  machine: AnyStateMachine,
+  transitions: readonly TransitionDescription[],
+  routes?: Routes,
+): string[] {
+  const events = transitions.map(({ event }) => event).filter((type) => isForCallers(type) && !type.endsWith("*"));
+  const isOpen = (type: string): boolean => type !== ROUTE_EVENT || closedRoutesProblem(machine, routes) === null;
+  return [...new Set(events)].filter(isOpen).toSorted();
 }
 
 /** Lists a state and all states below it, each after its parent. */

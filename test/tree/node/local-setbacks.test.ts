@@ -14,7 +14,10 @@ function local(id: string, here: Here, options: Partial<NodeOptions> = {}) {
 }
 
 describe("after a stall", () => {
-  async function startMedia({ isDeep = false, onOrphaned = "continue" as Policy } = {}) {
+  async function startMedia({
+    isDeep = false,
+    onOrphaned = "continue",
+  }: { isDeep?: boolean; onOrphaned?: Policy } = {}) {
     const world = new SimulatedWorld({ seed: 3 });
     const start = world.starter((here, { path }) => node(path, here, { commands: { resize: () => true } }));
     const worker = { onOrphaned, queueMax: 20, children: [{ id: "resizer", start }] };

@@ -9,6 +9,7 @@ import { InvalidInput } from "../../../tree/node/handlers/executor.js";
 import { isMeta, isUint } from "../../../tree/protocol/fields.js";
 import { decodePayload } from "../../../tree/protocol/payload.js";
 import { describeMachine } from "../../../tree/statechart/describe.js";
+import { warnOfUnlistedRoutes } from "../../../tree/statechart/routes-option.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
 import type { MessageBatch } from "../../shard/ports.js";
@@ -79,6 +80,7 @@ export class HostOperations implements LocalHost {
     this.#keeper = keeper;
     this.#clock = core.options.clock;
     this.#held = new HeldAnswers(core);
+    if (kind.settings.routes === undefined) warnOfUnlistedRoutes(core, kind.machine, "the option routes of actorKind");
   }
 
   /** @throws InvalidInput */
@@ -102,7 +104,9 @@ export class HostOperations implements LocalHost {
       case "emit":
         return this.#emit(input as ChunkBatch);
       case "describe":
-        return Promise.resolve({ value: structuredClone(describeMachine(this.#kind.machine)) });
+        return Promise.resolve({
+          value: structuredClone(describeMachine(this.#kind.machine, this.#kind.settings.routes)),
+        });
       case "list":
       case "count":
       case "deadLetters":

@@ -1,5 +1,5 @@
 /** `app.live.of(kind).room(name)`: checks the arguments of each call, and passes it on. */
-import type { AnyStateMachine, EventObject } from "xstate";
+import type { EventObject } from "xstate";
 import { unlessAborted, whenAborted } from "../../../base/async/abort.js";
 import type { WaitOptions } from "../../../base/async/deadline.js";
 import { NodeEndedError } from "../../../base/errors.js";
@@ -7,7 +7,7 @@ import { abortSignal, known, record } from "../../../base/option-checks.js";
 import { asLongWait } from "../../../base/user-context.js";
 import { routeProblem } from "../../../tree/statechart/own-routes.js";
 import { eventProblem } from "../../../tree/statechart/view.js";
-import { checkId } from "../../shard/checks.js";
+import { checkId, thenCheckRoute, type Validated } from "../../shard/checks.js";
 import type { BroadcastOptions, Room, RoomChange, RoomMember } from "../api.js";
 import type { LiveClient } from "../client.js";
 import { encodeArgument, roomBytesOf } from "../encoded-views.js";
@@ -35,18 +35,15 @@ export class RoomHandle implements Room {
   readonly name: string;
   readonly #port: RoomPort;
   readonly #kind: string;
-  /** Null if the kind has no schema, or is known only by its name. */
-  readonly #withSchema: LiveKind | null;
   /** Null if the kind is known only by its name. */
-  readonly #machine: AnyStateMachine | null;
+  readonly #definition: LiveKind | null;
   readonly #key: string;
 
   constructor(port: RoomPort, kind: LiveKind | string, name: string) {
     this.name = name;
     this.#port = port;
     this.#kind = typeof kind === "string" ? kind : kind.name;
-    this.#withSchema = typeof kind === "string" || kind.settings.events === undefined ? null : kind;
-    this.#machine = typeof kind === "string" ? null : kind.machine;
+    this.#definition = typeof kind === "string" ? null : kind;
     this.#key = roomKeyOf(this.#kind, name);
   }
 
@@ -55,14 +52,30 @@ export class RoomHandle implements Room {
     if (options.except !== undefined) checkId(options.except, "except");
     const { core } = this.#port.client;
     const subject = { kind: this.#kind, id: null };
-    const problem = eventProblem(given) ?? (this.#machine && routeProblem(this.#machine, given as EventObject));
+    const problem = eventProblem(given) ?? this.#routeProblem(given as EventObject);
     if (problem !== null) throw liveError(subject, "ACTOR_INVALID_EVENT", problem);
     const event = encodeArgument(subject, "event", given, roomBytesOf(core));
     const shared = new BroadcastEvent(event, core.options.clock);
-    const validated = this.#withSchema && shared.validatedFor(this.#withSchema);
+    const validated = this.#validate(shared);
     await this.#port
       .broadcaster()
       .broadcast({ type: "broadcast", room: this.#key, event, except: options.except ?? null }, validated, shared);
+  }
+
+  /** The option `routes` is about the schema's output, whose `to` may differ. */
+  #routeProblem(event: EventObject): string | null {
+    if (this.#definition === null) return null;
+    const { machine, settings } = this.#definition;
+    if (settings.routes !== undefined && settings.events !== undefined) return null;
+    return routeProblem(machine, event, settings.routes);
+  }
+
+  /** Returns null if no schema is known. */
+  #validate(shared: BroadcastEvent): Validated | Promise<Validated> | null {
+    const kind = this.#definition;
+    if (kind?.settings.events === undefined) return null;
+    const validated = shared.validatedFor(kind);
+    return kind.settings.routes === undefined ? validated : thenCheckRoute(kind, validated);
   }
 
   async members(): Promise<readonly RoomMember[]> {

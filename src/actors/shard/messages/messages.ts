@@ -155,7 +155,8 @@ export async function checkMessage(
   if (problem !== null) return { data, problem };
   const message = decodeMessage(data);
   if (message === null) return { data, problem: "it cannot be read" };
-  if (kind.settings.events === undefined) return { data, problem: routeProblem(kind.machine, message.event) };
+  if (kind.settings.events === undefined)
+    return { data, problem: routeProblem(kind.machine, message.event, kind.settings.routes) };
   const event = await validateEvent(kind, message.event, clock);
   if (typeof event === "string") return { data, problem: event };
   try {

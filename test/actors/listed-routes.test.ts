@@ -1,0 +1,193 @@
+/** The option `routes` decides to which states callers may route, for all three kinds of machines. */
+import { describe, expect, it, vi } from "vitest";
+import { type AnyMachineSnapshot, type AnyStateMachine, createMachine, forwardTo, raise } from "xstate";
+import { setup as setupIgnoringGuards } from "xstate-5.31.0";
+import { z } from "zod";
+import { actorKind, liveKind, sendToActor } from "../../src/app.js";
+import { expose } from "../../src/gateway.js";
+import { createNode, machineAt, memoryTransport } from "../../src/index.js";
+import { testActor, testApp } from "../../src/testing/index.js";
+import { describeMachine } from "../../src/tree/statechart/describe.js";
+
+const routeTo = (id: string) => ({ type: "xstate.route", to: `#${id}` });
+const states = {
+  home: { on: { touch: "touched" } },
+  touched: {},
+  help: { id: "help", route: {} },
+  vault: { id: "vault", route: {} },
+};
+
+/** Its code names the event, so it is closed without the option. */
+const naming: AnyStateMachine = createMachine({
+  id: "naming",
+  initial: "home",
+  on: { pin: { actions: raise(routeTo("vault")) } },
+  states,
+});
+/** Only a helper names the event, so it is open without the option. */
+const hiding: AnyStateMachine = createMachine({
+  id: "hiding",
+  initial: "home",
+  on: { pin: { actions: raise(() => routeTo("vault")) } },
+  states,
+});
+
+interface Running {
+  readonly send: (event: object) => Promise<{ readonly value: unknown }>;
+  readonly warnings: string[];
+}
+
+function recorder() {
+  const warnings: string[] = [];
+  const warn = (fields: object, message: string): void => {
+    if ("event" in fields && fields.event === "machine.routesUnlisted") warnings.push(message);
+  };
+  return { warnings, logger: { debug() {}, info() {}, warn, error() {} } };
+}
+
+type Run = (machine: AnyStateMachine, options: object, use: (running: Running) => Promise<void>) => Promise<void>;
+
+/** Each runs two machines of the definition, and gives the first. */
+const KINDS: Record<string, Run> = {
+  async supervised(machine, machineOptions, use) {
+    const { warnings, logger } = recorder();
+    const children = ["a", "b"].map((id) => ({ id, machine, machineOptions }));
+    await using root = createNode({ path: "mall", transport: memoryTransport(), logger, children });
+    await root.start();
+    await root.until("SYNCHRONIZED");
+    await use({ send: (event) => machineAt(root, "mall.a").send(event as never), warnings });
+  },
+  async live(machine, options, use) {
+    const { warnings, logger } = recorder();
+    await using app = await testApp({ name: "mall", logger });
+    const actors = app.live.of(liveKind("kiosk", machine, options));
+    for (const id of ["a", "b"]) await actors.start(id, undefined);
+    await use({ send: (event) => actors.send("a", event), warnings });
+  },
+  async durable(machine, options, use) {
+    const { warnings, logger } = recorder();
+    const kind = actorKind("kiosk", machine, options);
+    await using app = await testApp({ name: "mall", logger, actors: [kind] });
+    for (const id of ["a", "b"]) await app.actors.of(kind).create(id, undefined);
+    await use({ send: (event) => app.actors.of(kind).send("a", event), warnings });
+  },
+};
+
+describe.each(Object.entries(KINDS))("a %s machine", (_, run) => {
+  it.each([naming, hiding])("takes only listed routes from callers, and all of its own ($id)", (machine) =>
+    run(machine, { routes: ["help"] }, async ({ send, warnings }) => {
+      await expect(send(routeTo("vault"))).rejects.toThrow("does not list the state");
+      await expect(send({ type: "xstate.route", to: ["#help"] })).rejects.toThrow("does not list the state");
+      expect(await send(routeTo("help"))).toMatchObject({ value: "help" });
+      expect(await send({ type: "pin" })).toMatchObject({ value: "vault" });
+      expect(warnings).toEqual([]);
+    }),
+  );
+
+  it("takes no route with an empty list", () =>
+    run(hiding, { routes: [] }, async ({ send }) => {
+      await expect(send(routeTo("help"))).rejects.toThrow("lists no state");
+    }));
+
+  it("checks the output of its schema", () => {
+    const swap = (to: string): string => (to === "#help" ? "#vault" : "#help");
+    const events = z.object({ type: z.string(), to: z.string().transform(swap) });
+    return run(naming, { routes: ["help"], events }, async ({ send }) => {
+      await expect(send(routeTo("help"))).rejects.toThrow("does not list the state");
+      expect(await send(routeTo("vault"))).toMatchObject({ value: "help" });
+    });
+  });
+
+  it.each([
+    [naming, "callers cannot route the machine naming to help, vault"],
+    [hiding, "callers can route the machine hiding to help, vault"],
+  ])("warns once without the option (%#)", (machine, text) =>
+    run(machine, {}, async ({ warnings }) => {
+      expect(warnings).toEqual([expect.stringContaining(text)]);
+    }),
+  );
+
+  it("does not warn without routable states", () =>
+    run(createMachine({}), {}, async ({ warnings }) => {
+      expect(warnings).toEqual([]);
+    }));
+
+  it.each([{ routes: ["#help"] }, { routes: ["touched"] }, { routes: "help" }, { routes: [7] }])(
+    "rejects %j",
+    async (options) => {
+      const use = vi.fn<() => Promise<void>>();
+      await expect(run(hiding, options, use)).rejects.toMatchObject({ code: "INVALID_OPTION" });
+    },
+  );
+});
+
+it("limits the messages of other actors", async () => {
+  const kiosks = actorKind("kiosk", hiding, { routes: ["help"] });
+  const entry = [sendToActor(kiosks, "a", routeTo("vault")), sendToActor(kiosks, "a", { type: "touch" })];
+  const guides = actorKind("guide", createMachine({ entry }));
+  await using app = await testApp({ name: "mall", logger: "silent", actors: [kiosks, guides] });
+  await app.actors.of(kiosks).create("a", undefined);
+  await app.actors.of(guides).create("g");
+  expect(await app.actors.of(kiosks).until("a", "touched")).toMatchObject({ value: "touched" });
+});
+
+it.each([{}, { events: z.looseObject({ type: z.string() }) }])("limits broadcasts (%#)", async (options) => {
+  await using app = await testApp({ name: "mall", logger: "silent" });
+  const kiosks = app.live.of(liveKind("kiosk", naming, { ...options, routes: ["help"] }));
+  await (await kiosks.start("a", undefined)).join("all");
+  await expect(kiosks.room("all").broadcast(routeTo("vault"))).rejects.toThrow("does not list the state");
+  await kiosks.room("all").broadcast(routeTo("help"));
+  await kiosks.until("a", "help");
+});
+
+it("opens a state of a child machine that gets the event forwarded", () => {
+  const machine = createMachine({
+    invoke: {
+      id: "pages",
+      src: hiding,
+      onSnapshot: { guard: ({ event }) => (event.snapshot as AnyMachineSnapshot).matches("help"), target: ".helping" },
+    },
+    on: { "xstate.route": { actions: forwardTo("pages") } },
+    initial: "idle",
+    states: { idle: {}, helping: {} },
+  });
+  return KINDS["supervised"]?.(machine, { routes: ["help"] }, async ({ send }) => {
+    await expect(send(routeTo("vault"))).rejects.toThrow("does not list the state");
+    await send(routeTo("help"));
+    expect(await send({ type: "touch" })).toMatchObject({ value: "helping" });
+  });
+});
+
+it("decides what the gateway, testActor and charts offer", async () => {
+  const events = { "xstate.route": z.object({ to: z.enum(["#help"]) }) };
+  const open = actorKind("kiosk", naming, { routes: ["help"] });
+  const closed = actorKind("kiosk", hiding, { routes: [] });
+  expect(expose(open, { allow: () => true, events }).kind).toBe(open);
+  expect(() => expose(closed, { allow: () => true, events })).toThrow("lists no state");
+  await expect(testActor(open, { events: [routeTo("vault")] })).rejects.toThrow("does not list the state");
+  expect(describeMachine(naming, ["help"]).events).toEqual(["pin", "touch", "xstate.route"]);
+  expect(describeMachine(hiding, []).events).toEqual(["pin", "touch"]);
+});
+
+describe("with XState 5.31.0, which ignores the named guard of a route", () => {
+  const withGuard = (guard: unknown) =>
+    setupIgnoringGuards({ guards: { never: () => false } }).createMachine({
+      initial: "home",
+      states: { home: {}, vault: { id: "vault", route: { guard } as never } },
+    }) as unknown as AnyStateMachine;
+
+  it.each(["never", { type: "never" }])("the option rejects a state with the guard %j", (guard) => {
+    expect(() => liveKind("kiosk", withGuard(guard), { routes: ["vault"] })).toThrow("install 5.31.1 or later");
+  });
+
+  it("the option accepts a function, and a name with a later XState", () => {
+    const later = createMachine({ initial: "vault", states: { vault: { id: "vault", route: { guard: "never" } } } });
+    for (const machine of [withGuard(() => false), later])
+      expect(liveKind("kiosk", machine, { routes: ["vault"] }).settings.routes).toEqual(["vault"]);
+  });
+
+  it("the warning says so", () =>
+    KINDS["live"]?.(withGuard("never"), {}, async ({ warnings }) => {
+      expect(warnings).toEqual([expect.stringContaining("install 5.31.1 or later")]);
+    }));
+});
