@@ -60,6 +60,12 @@ function beginOutage(deployment: Deployment, setback: Setback): void {
     case "storage outage":
       storage.downUntilMs = Math.max(storage.downUntilMs, world.clock.now() + setback.forMs);
       return;
+    case "server outage":
+      for (const host of setback.processes.map((name) => world.host(name))) {
+        host.disconnect();
+        atEnd(() => host.reconnect());
+      }
+      return;
     case "pause":
       return world.host(setback.process).pause(setback.forMs);
     case "disconnect":

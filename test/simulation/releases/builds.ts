@@ -2,6 +2,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { Transport } from "../../../src/index.js";
 import { entryPointsOf, importAll, type Release } from "../../compat/entry-points.js";
 import { loadPackedRelease } from "../packed-release.js";
 
@@ -10,9 +11,17 @@ const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 /** The name of this checkout's build. */
 export const CURRENT = "current";
 
+export type Library = Release & {
+  /**
+   * Lets the nodes on a simulated transport have local sessions. Releases before 0.11.0 have none, and the simulator
+   * itself does this for this checkout's `dist`.
+   */
+  readonly markAsOwn?: (transport: Transport) => void;
+};
+
 export interface Build {
   readonly name: string;
-  readonly api: Release;
+  readonly api: Library;
 }
 
 export function buildNames(): string[] {
@@ -21,6 +30,6 @@ export function buildNames(): string[] {
 }
 
 export async function loadBuild(name: string): Promise<Build> {
-  const api = name === CURRENT ? await importAll(entryPointsOf(ROOT)) : await loadPackedRelease<Release>(name);
+  const api = name === CURRENT ? await importAll(entryPointsOf(ROOT)) : await loadPackedRelease<Library>(name);
   return { name, api };
 }

@@ -3,6 +3,8 @@
  *
  * Most programs run once on each build. A measure that looks worse there is a _suspect_, and the program runs again under
  * other timings until the verdict is clear. The first timing does not count then, because it was chosen for looking bad.
+ *
+ * An error that a build does not catch would end a real process. It ends the run, whose timing then has no measures.
  */
 import type { Build } from "./builds.js";
 import { intendedChangeFor } from "./intended-changes.js";
@@ -20,7 +22,7 @@ export interface Finding {
   readonly measure: string;
   readonly outcome: "noise" | "undecided" | "intended" | "loss";
   readonly pairs: readonly Pair[];
-  /** The intended change that explains the loss. */
+  /** The intended change that explains the loss, or the stack of an uncaught error. */
   readonly reason: string | null;
 }
 
@@ -28,6 +30,14 @@ interface Results {
   readonly older: Measures;
   readonly newer: Measures;
 }
+
+/** What each build has thrown under one timing, or null. */
+interface Errors {
+  readonly older: Error | null;
+  readonly newer: Error | null;
+}
+
+export const UNCAUGHT_ERRORS = "uncaught errors";
 
 export interface Comparison extends Results {
   readonly seed: number;
@@ -51,22 +61,43 @@ export async function compareSeed(builds: Builds, seed: number): Promise<Compari
 }
 
 export async function compareProgram(builds: Builds, seed: number, program: Program): Promise<Comparison> {
-  const runBoth = async (index: number): Promise<Results> => {
+  const errors: Errors[] = [];
+  const runBoth = async (index: number): Promise<Results | null> => {
     const timing = seed * TIMINGS_PER_SEED + index;
-    const older = await runProgram(builds.older, program, timing);
-    return { older, newer: await runProgram(builds.newer, program, timing) };
+    const older = await runProgram(builds.older, program, timing).catch(toError);
+    const newer = await runProgram(builds.newer, program, timing).catch(toError);
+    errors.push({ older: older instanceof Error ? older : null, newer: newer instanceof Error ? newer : null });
+    return older instanceof Error || newer instanceof Error ? null : { older, newer };
   };
-  const first = await runBoth(0);
+  const first = (await runBoth(0)) ?? { older: {}, newer: {} };
   const suspects = Object.entries(first.older).filter(
     ([name, { kind }]) => verdictOf(kind, pairsOf(name, [first])) !== "no loss",
   );
   const reruns: Results[] = [];
+  let index = 1;
   for (const timings of suspects.length === 0 ? [] : ROUNDS) {
-    while (reruns.length < timings) reruns.push(await runBoth(reruns.length + 1));
+    for (; index <= timings; index++) {
+      const results = await runBoth(index);
+      if (results !== null) reruns.push(results);
+    }
     if (suspects.every(([name, { kind }]) => verdictOf(kind, pairsOf(name, reruns)) !== "undecided")) break;
   }
   const findings = suspects.map(([name, { kind }]) => findingOf(builds, program, { name, kind }, reruns));
-  return { seed, program, ...first, findings };
+  return { seed, program, ...first, findings: [...findings, ...findingsOfErrors(errors)] };
+}
+
+function toError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
+}
+
+/** One uncaught error of the newer build is a loss, unless the older build has one under the same timing. */
+function findingsOfErrors(errors: readonly Errors[]): Finding[] {
+  const ofNewer = errors.filter(({ newer }) => newer !== null);
+  if (ofNewer.length === 0) return [];
+  const lost = ofNewer.find(({ older }) => older === null);
+  const pairs = errors.map(({ older, newer }) => ({ older: Number(older !== null), newer: Number(newer !== null) }));
+  const reason = (lost ?? ofNewer[0])?.newer?.stack ?? null;
+  return [{ measure: UNCAUGHT_ERRORS, outcome: lost === undefined ? "undecided" : "loss", pairs, reason }];
 }
 
 function findingOf(

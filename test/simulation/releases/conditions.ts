@@ -10,6 +10,7 @@ export type Harm =
   | { readonly kind: "lost messages"; readonly share: number }
   | { readonly kind: "slower commits"; readonly commitMs: number }
   | { readonly kind: "storage outage" }
+  | { readonly kind: "server outage"; readonly processes: readonly string[] }
   | { readonly kind: "disconnect" | "pause" | "crash" | "deploy"; readonly process: string };
 
 export type Setback = Harm & { readonly atMs: number; readonly forMs: number };

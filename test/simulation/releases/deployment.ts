@@ -6,6 +6,7 @@
 import { type Here, SimulatedWorld } from "fractal-tree/testing";
 import type { Node } from "../../../src/index.js";
 import type { Release } from "../../compat/entry-points.js";
+import type { Library } from "./builds.js";
 import { SlowStorage } from "./slow-storage.js";
 
 export type OptionsOfNode = Omit<Parameters<Release["createNode"]>[0], "transport">;
@@ -21,21 +22,28 @@ const RESTART_MS = 1_000;
 const START_MS = 8_000;
 
 export class Deployment {
-  readonly api: Release;
+  readonly api: Library;
   readonly world: SimulatedWorld;
   readonly storage: SlowStorage;
   /** Whether a process whose node has ended is started again. */
   restartsProcesses = true;
+  readonly #retired = new Set<string>();
 
-  constructor(api: Release, timing: number) {
+  constructor(api: Library, timing: number) {
     this.api = api;
     this.world = new SimulatedWorld({ seed: timing });
     this.storage = new SlowStorage(api.memoryLog({ clock: this.world.clock }));
   }
 
+  /** Creates a node in a simulated process. It has local sessions, as it would on NATS. */
+  createNode(here: Here, options: OptionsOfNode): Node {
+    this.api.markAsOwn?.(here.transport);
+    return this.api.createNode({ ...here, logger: "silent", ...options });
+  }
+
   add(name: string, options: ProcessOptions): void {
     this.world.process(name, (here) => {
-      const node = this.api.createNode({ ...here, logger: "silent", ...options.node(here) });
+      const node = this.createNode(here, options.node(here));
       const restartSoon = (): void => void here.clock.setTimeout(() => this.restart(name), RESTART_MS);
       void node.ended.then(restartSoon);
       here.clock.defer(() => void options.main?.(node, here).catch(restartSoon));
@@ -51,7 +59,12 @@ export class Deployment {
   }
 
   restart(name: string): void {
-    if (this.restartsProcesses) this.world.restart(name);
+    if (this.restartsProcesses && !this.#retired.has(name)) this.world.restart(name);
+  }
+
+  /** Lets a process run on, but never starts it again. */
+  retire(name: string): void {
+    this.#retired.add(name);
   }
 
   /** Lets the processes start. The time varies, so that the load does not always meet the same heartbeats. */

@@ -8,6 +8,8 @@ export type MeasureKind =
   | "completed work"
   | "kept data"
   | "repeated effects"
+  /** A count that setbacks cause on every build, such as that of rejected calls. */
+  | "damage"
   /** Results with the wrong content, or in the wrong order. */
   | "wrong results"
   /** A count that follows from the program's options, such as its attempts. */

@@ -8,14 +8,14 @@ import { ROOT } from "../mutations/hunt.js";
 import { applyEdit, type Edit, type Mutation } from "../mutations/mutation.js";
 import type { Build } from "./builds.js";
 
-/** Those that the programs use. */
-const ENTRY_POINTS = ["index", "services", "workflows", "actors"];
+/** The entry points that the programs use, and the module of `markAsOwn`. */
+const MODULES = ["index", "services", "workflows", "actors", "tree/transport/own-transports"];
 
 export async function buildWith({ name, edits }: Mutation): Promise<Build> {
   // The module lies inside the package, where it finds its dependencies, and Vitest transforms nothing in node_modules.
   const folder = join(ROOT, ".mutations", name);
   const outfile = join(folder, "node_modules/index.mjs");
-  const contents = ENTRY_POINTS.map((entry) => `export * from "./src/${entry}.js";`).join("\n");
+  const contents = MODULES.map((module) => `export * from "./src/${module}.js";`).join("\n");
   try {
     await build({
       stdin: { contents, resolveDir: ROOT },

@@ -1,16 +1,18 @@
 /**
  * The comparison can fail: among the programs that it usually draws, it finds known regressions of 0.8.0 against 0.7.0,
- * and bugs that are planted in this checkout.
+ * those of 0.11.0 against 0.10.0, and bugs that are planted in this checkout.
  */
 import { expect, test } from "vitest";
 import { CURRENT, loadBuild } from "./builds.js";
 import { SEEDS } from "./command.js";
-import { type Builds, compareProgram } from "./compare.js";
+import { type Builds, compareProgram, UNCAUGHT_ERRORS } from "./compare.js";
 import { buildWith } from "./mutated-build.js";
 import { RELEASE_MUTATIONS } from "./mutations.js";
 import { drawPrograms, type Program } from "./programs/program.js";
+import { GROUP, type SitesProgram } from "./programs/sites.js";
 
-const releases = { older: await loadBuild("e67a37e7"), newer: await loadBuild("cc7d8752") };
+const upgradeTo8 = { older: await loadBuild("e67a37e7"), newer: await loadBuild("cc7d8752") };
+const upgradeTo11 = { older: await loadBuild("b4eaf577"), newer: await loadBuild("86c32b17") };
 const current = await loadBuild(CURRENT);
 
 interface Regression {
@@ -20,7 +22,7 @@ interface Regression {
   readonly isExposed: (program: Program) => boolean;
 }
 
-const REGRESSIONS: readonly Regression[] = [
+const REGRESSIONS_OF_0_8_0: readonly Regression[] = [
   {
     what: "a hot actor answers less when its line or its commits get slower",
     measure: "answers",
@@ -41,6 +43,41 @@ const REGRESSIONS: readonly Regression[] = [
   },
 ];
 
+function hasOnly({ conditions }: SitesProgram, process: string, ...kinds: readonly string[]): boolean {
+  return conditions.setbacks.every(
+    (each) => kinds.includes(each.kind) && "process" in each && each.process === process,
+  );
+}
+
+const REGRESSIONS_OF_0_11_0: readonly Regression[] = [
+  {
+    what: "a supervisor rejects calls for its worker process after a stall",
+    measure: "rejected calls",
+    isExposed: (program) =>
+      program.kind === "sites" &&
+      program.replacement === null &&
+      hasOnly(program, "site", "pause") &&
+      program.workers.some(({ hasProcess }) => hasProcess),
+  },
+  {
+    what: "a replaced process with onOrphaned: pause still applies documents",
+    measure: "documents in the replaced process",
+    isExposed: (program) =>
+      program.kind === "sites" && program.replacement !== null && program.siteOptions.onOrphaned === "pause",
+  },
+  {
+    what: "a watcher reports the end of a living supervisor that has lost its parent",
+    measure: "false ends",
+    isExposed: (program) => program.kind === "sites" && hasOnly(program, "root", "crash", "disconnect", "pause"),
+  },
+  {
+    what: "a supervisor below another in its thread throws when it relays a call that has waited",
+    measure: UNCAUGHT_ERRORS,
+    isExposed: (program) =>
+      program.kind === "sites" && program.workers.some(({ path, hasProcess }) => hasProcess && path.startsWith(GROUP)),
+  },
+];
+
 async function firstSeedWith(
   builds: Builds,
   { measure, isExposed }: Omit<Regression, "what">,
@@ -55,8 +92,12 @@ async function firstSeedWith(
   return null;
 }
 
-test.each(REGRESSIONS)("the comparison finds that $what", { timeout: 900_000 }, async (regression) => {
-  expect(await firstSeedWith(releases, regression, SEEDS)).not.toBeNull();
+test.each(REGRESSIONS_OF_0_8_0)("the comparison finds that $what", { timeout: 900_000 }, async (regression) => {
+  expect(await firstSeedWith(upgradeTo8, regression, SEEDS)).not.toBeNull();
+});
+
+test.each(REGRESSIONS_OF_0_11_0)("the comparison finds that $what", { timeout: 900_000 }, async (regression) => {
+  expect(await firstSeedWith(upgradeTo11, regression, SEEDS)).not.toBeNull();
 });
 
 test.each(RELEASE_MUTATIONS)("the comparison notices $name", { timeout: 300_000 }, async (mutation) => {

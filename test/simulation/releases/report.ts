@@ -1,6 +1,6 @@
 /** Writes the results of comparisons for a reader. */
 import { CURRENT } from "./builds.js";
-import { type Comparison, type Finding, meanPair } from "./compare.js";
+import { type Comparison, type Finding, meanPair, UNCAUGHT_ERRORS } from "./compare.js";
 
 export interface BuildNames {
   readonly older: string;
@@ -24,6 +24,7 @@ export function describe(builds: BuildNames, comparison: Comparison): string {
 }
 
 function describeFinding({ measure, outcome, pairs, reason }: Finding): string {
+  if (measure === UNCAUGHT_ERRORS) return `${outcome.toUpperCase()}, ${measure}: ${reason}`;
   const { older, newer } = meanPair(pairs);
   const means = `${older.toFixed(1)} → ${newer.toFixed(1)} on average under ${pairs.length} other timings`;
   return `${outcome.toUpperCase()}, ${measure}: ${means}${reason === null ? "" : ` (${reason})`}`;

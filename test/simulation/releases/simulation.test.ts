@@ -19,7 +19,7 @@ test.each(SEEDS)("the programs of seed %i do no worse than on the previous relea
 
 test.each(SEEDS)("the programs of seed %i have equal results when a build is compared with itself", async (seed) => {
   const comparisons = await compareSeed({ older: builds.newer, newer: builds.newer }, seed);
-  expect(comparisons).toHaveLength(seed % 2 === 0 ? 3 : 2);
+  expect(comparisons).toHaveLength(seed % 2 === 0 ? 4 : 3);
   for (const { older, newer, findings } of comparisons) {
     expect(newer).toEqual(older);
     expect(findings).toEqual([]);
@@ -28,5 +28,5 @@ test.each(SEEDS)("the programs of seed %i have equal results when a build is com
 
 test("a program is left out if a release lacks its API", async () => {
   const comparisons = await compareSeed({ older: await loadBuild("cc7d8752"), newer: builds.newer }, 13);
-  expect(comparisons.map(({ program }) => program.kind)).toEqual(["actors"]);
+  expect(comparisons.map(({ program }) => program.kind)).toEqual(["actors", "sites"]);
 });

@@ -21,6 +21,13 @@ test("one more repeated effect is a loss, and fewer are none", () => {
   expect(verdictOf("repeated effects", sixTimes(100, 0))).toBe("no loss");
 });
 
+test("damage may rise by a tenth, and not from nothing", () => {
+  expect(verdictOf("damage", sixTimes(100, 0))).toBe("no loss");
+  expect(verdictOf("damage", sixTimes(100, 110))).toBe("no loss");
+  expect(verdictOf("damage", sixTimes(100, 111))).toBe("loss");
+  expect(verdictOf("damage", sixTimes(0, 1))).toBe("loss");
+});
+
 test("a small count that falls under every timing is a loss", () => {
   expect(verdictOf("completed work", sixTimes(1, 0))).toBe("loss");
 });

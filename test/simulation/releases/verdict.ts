@@ -30,6 +30,7 @@ const LIMITS: Readonly<Record<MeasureKind, Limit>> = {
   "completed work": MORE_IS_BETTER,
   "kept data": MORE_IS_BETTER,
   "repeated effects": FEWER_IS_BETTER,
+  damage: { harmful: ["rise"], share: 0.1 },
   "wrong results": FEWER_IS_BETTER,
   "exact count": { harmful: ["fall", "rise"], share: 0 },
   latency: { harmful: ["rise"], share: 0.1, slackMs: 5 },

@@ -14,6 +14,8 @@ import { drawLocks, type LocksProgram, runLocks } from "./locks.js";
 import { drawMachines, type MachinesProgram, runMachines } from "./machines.js";
 import { drawRestarts, type RestartsProgram, runRestarts } from "./restarts.js";
 import { drawRetries, type RetriesProgram, runRetries } from "./retries.js";
+import { runSites } from "./site-run.js";
+import { drawSites, type SitesProgram } from "./sites.js";
 import { drawStops, runStops, type StopsProgram } from "./stops.js";
 import { drawWork, runWork, type WorkProgram } from "./work.js";
 
@@ -26,7 +28,8 @@ export type Program =
   | MachinesProgram
   | RetriesProgram
   | LocksProgram
-  | ListsProgram;
+  | ListsProgram
+  | SitesProgram;
 
 /** Programs that put a part of the library under load, and mostly count what gets done. */
 const UNDER_LOAD = [drawCalls, drawActors, drawWork, drawStops] as const;
@@ -34,12 +37,13 @@ const UNDER_LOAD = [drawCalls, drawActors, drawWork, drawStops] as const;
 const IN_DETAIL = [drawRestarts, drawMachines, drawRetries, drawLocks] as const;
 
 /**
- * Draws one program of each group, and a `lists` program for an even seed. The kinds take turns, so any four seeds in a
- * row have a program of each kind.
+ * Draws one program of each group, a `sites` program, and a `lists` program for an even seed. The kinds take turns, so any
+ * four seeds in a row have a program of each kind.
  */
 export function drawPrograms(seed: number): Program[] {
   const programs = [UNDER_LOAD, IN_DETAIL].map((group) => (group[seed % group.length] ?? group[0])(new Dice(seed)));
-  return seed % 2 === 0 ? [...programs, drawLists(new Dice(seed))] : programs;
+  const lists = seed % 2 === 0 ? [drawLists(new Dice(seed))] : [];
+  return [...programs, drawSites(new Dice(seed)), ...lists];
 }
 
 /** Releases before 0.9.0 have no events between machines, and no listed children. 0.9.0 has no `nodeChildren`. */
@@ -73,6 +77,8 @@ function run(deployment: Deployment, program: Program): Promise<Measures> {
       return runMachines(deployment, program);
     case "lists":
       return runLists(deployment, program);
+    case "sites":
+      return runSites(deployment, program);
     case "retries":
       return runRetries(deployment, program);
     case "locks":
