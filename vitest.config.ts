@@ -12,8 +12,10 @@ import {
   IN_VIRTUAL_TIME,
   MUTATIONS,
   ON_CURRENT_NATS,
+  ON_OLDEST_XSTATE,
   ON_THE_BUNDLE,
   QUICK,
+  QUICK_ON_OLDEST_XSTATE,
   RELEASE,
   SAMPLED,
   SAMPLES,
@@ -42,25 +44,6 @@ function virtualTime(files: string[], options = {}): TestProjectInlineConfigurat
     },
   };
 }
-
-/** The comparisons with plain XState actors again, with the oldest supported XState. The alias reaches only the sources, not `dist`. */
-const OLDEST_XSTATE: TestProjectInlineConfiguration = {
-  cacheDir: ".vitest-cache",
-  resolve: { alias: [{ find: /^xstate$/, replacement: "xstate-oldest" }] },
-  test: {
-    name: "oldest XState",
-    include: [
-      "test/{actors/shard,tree/machine-node}/differential.test.ts",
-      "test/tree/machine-node/rejected-events.test.ts",
-      "test/tree/node/node-actor.test.ts",
-    ],
-    setupFiles: [...SETUP_FILES, "test/support/seed-math-random.ts"],
-    testTimeout: TEST_LIMIT_MS,
-    isolate: false,
-    fileParallelism: false,
-    sequence: { groupOrder: 2 },
-  },
-};
 
 /** Runs the other files. They wait for events, so they tolerate other tests beside them. */
 function realTime(files: string[], options = {}): TestProjectInlineConfiguration {
@@ -95,19 +78,32 @@ function partOfGate(files: string[]): TestProjectInlineConfiguration[] {
   return [virtualTime(inFull), sampled, realTime(files)].map(built);
 }
 
+const USE_OLDEST_XSTATE = new URL("test/support/use-oldest-xstate.mjs", import.meta.url).href;
+
+/** Runs the files with the oldest supported XState. The processes that they start inherit it through `NODE_OPTIONS`. */
+function oldestXState(files: string[]): TestProjectInlineConfiguration[] {
+  const env = { NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${USE_OLDEST_XSTATE}` };
+  const resolve = { alias: [{ find: /^xstate(?=$|\/)/, replacement: "xstate-oldest" }] };
+  return [
+    virtualTime(files, { name: "oldest XState", env }),
+    realTime(files, { name: "oldest XState in real time", env }),
+  ].map((project) => built({ ...project, resolve }));
+}
+
 /** The npm scripts build the package and select one of these with `--mode`. */
 const SUITES: Record<string, TestProjectInlineConfiguration[]> = {
-  main: partOfGate(QUICK),
+  main: [...partOfGate(QUICK), ...oldestXState(QUICK_ON_OLDEST_XSTATE)],
   slow: partOfGate(without(GATE, QUICK)),
   fast: [built(virtualTime(ALL))],
   "nats-current": [built(realTime(ON_CURRENT_NATS))],
+  "oldest-xstate": oldestXState(ON_OLDEST_XSTATE),
   mutations: [built(realTime(MUTATIONS))],
   release: [
     built(virtualTime([...RELEASE, ...SAMPLED])),
     built(realTime(without(RELEASE, ON_CURRENT_NATS, ON_THE_BUNDLE, [MANUAL_FAULTS]))),
     ALL_AT_ONCE,
     { ...realTime(ON_THE_BUNDLE, { name: "bundle" }), plugins: [builtSources("bundle")] },
-    OLDEST_XSTATE,
+    ...oldestXState(ON_OLDEST_XSTATE),
   ],
 };
 

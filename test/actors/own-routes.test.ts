@@ -9,6 +9,7 @@ import { waitsOf } from "../../src/operations/observe/words.js";
 import { testActor, testApp } from "../../src/testing/index.js";
 import { describeMachine, takesEvents } from "../../src/tree/statechart/describe.js";
 import { routeProblem } from "../../src/tree/statechart/own-routes.js";
+import { XSTATE_HAS } from "../support/xstate-features.js";
 
 const OPTIONS = { name: "mall", logger: "silent" } as const;
 const SERVICE = { type: "xstate.route", to: "#service" } as const;
@@ -27,7 +28,7 @@ const locked: AnyStateMachine = createMachine({
 });
 const open: AnyStateMachine = createMachine({ initial: "home", states });
 
-describe("a machine that routes itself", () => {
+describe.runIf(XSTATE_HAS.routes)("a machine that routes itself", () => {
   it("takes no route from a caller or from another node's machine", async () => {
     const actions = [sendToNode("kiosk", SERVICE), sendToNode("kiosk", { type: "touch" })];
     const machine = createMachine({ on: { go: { actions } } });

@@ -25,6 +25,7 @@ import { MACHINE_SEND } from "../../src/tree/protocol/machine-events.js";
 import { encodePayload } from "../../src/tree/protocol/payload.js";
 import { describeMachine, takesEvents } from "../../src/tree/statechart/describe.js";
 import { eventually } from "../support/eventually.js";
+import { XSTATE_HAS } from "../support/xstate-features.js";
 
 const OPTIONS = { name: "mall", logger: "silent" } as const;
 const MENU = { type: "xstate.route", to: "#menu" } as const;
@@ -64,16 +65,19 @@ describe.each([
   ["a supervised machine", supervised, "MACHINE_CRASHED|ACTOR_ENDLESS_LOOP"],
   ["a durable actor", durable, "ACTOR_STEP_FAILED"],
 ])("%s", (_, start, loopCode) => {
-  it("takes a route unless its guard forbids it, and rejects XState's other events", async () => {
-    const { send } = await start(kiosk);
-    expect(await send(SERVICE)).toMatchObject({ value: "home" });
-    expect(await send({ type: "xstate.route" })).toMatchObject({ value: "home" });
-    expect(await send(MENU)).toMatchObject({ value: "menu" });
-    for (const type of ["xstate.stop", "xstate.route.menu", "xstate.done.actor.a"])
-      await expect(send({ type })).rejects.toThrow("reserved for XState");
-  });
+  it.runIf(XSTATE_HAS.routes)(
+    "takes a route unless its guard forbids it, and rejects XState's other events",
+    async () => {
+      const { send } = await start(kiosk);
+      expect(await send(SERVICE)).toMatchObject({ value: "home" });
+      expect(await send({ type: "xstate.route" })).toMatchObject({ value: "home" });
+      expect(await send(MENU)).toMatchObject({ value: "menu" });
+      for (const type of ["xstate.stop", "xstate.route.menu", "xstate.done.actor.a"])
+        await expect(send({ type })).rejects.toThrow("reserved for XState");
+    },
+  );
 
-  it("takes a route that its own action sends", async () => {
+  it.runIf(XSTATE_HAS.routes)("takes a route that its own action sends", async () => {
     const on = { touch: { actions: ({ self }: { self: AnyActorRef }) => self.send(MENU) } };
     const { send, get } = await start(
       createMachine({ initial: "home", states: { home: { on }, menu: { id: "menu", route: {} } } }),
@@ -82,7 +86,7 @@ describe.each([
     await eventually(async () => expect(await get()).toMatchObject({ value: "menu" }));
   });
 
-  it("runs the helpers of setup, and keeps history states", async () => {
+  it.runIf(XSTATE_HAS.setupHelpers)("runs the helpers of setup, and keeps history states", async () => {
     const base = setup({
       types: { context: {} as { count: number }, events: {} as { type: "door.open" | "out" | "back" } },
     });
@@ -100,51 +104,57 @@ describe.each([
     expect(await send({ type: "back" })).toMatchObject({ value: { inside: "open" }, context: { count: 1 } });
   });
 
-  it("offers select, getAll, systemId and the functions that read a snapshot", async () => {
-    const seen: Record<string, unknown> = {};
-    const counter = createMachine({ context: { count: 7 } });
-    const look = ({ self, system }: { self: AnyActorRef; system: AnyActorRef["system"] }): void => {
-      const snapshot = self.getSnapshot() as AnyMachineSnapshot;
-      const child = system.get("counter") as AnyActorRef & { systemId: string };
-      self.select(({ context }: AnyMachineSnapshot) => context.count).subscribe((count) => (seen["selected"] = count));
-      Object.assign(seen, {
-        all: Object.keys(system.getAll()),
-        systemId: child.systemId,
-        count: child.select(({ context }: AnyMachineSnapshot) => context.count).get(),
-        next: getNextTransitions(snapshot).map(({ eventType, meta }) => [eventType, meta]),
-        mapped: mapState(snapshot, { states: { idle: { map: () => "resting" } } }).map(({ result }) => result),
-        microsteps: [
-          getInitialMicrosteps(kiosk).length,
-          getMicrosteps(snapshot.machine, snapshot, { type: "add" }).length,
-        ],
-      });
-    };
-    const add = { meta: { id: 1 }, actions: assign({ count: 1 }) };
-    const invoke = [
-      { src: counter, systemId: "counter" },
-      { src: fromCallback(() => {}), systemId: "idler" },
-    ];
-    const states = { idle: { on: { look: { actions: look }, add } } };
-    const { send } = await start(createMachine({ context: { count: 0 }, invoke, initial: "idle", states } as never));
-    await send({ type: "look" });
-    await eventually(() => expect(seen).toHaveProperty("all"));
-    await send({ type: "add" });
-    const next = [
-      ["look", undefined],
-      ["add", { id: 1 }],
-    ];
-    const read = {
-      all: ["counter", "idler"],
-      systemId: "counter",
-      count: 7,
-      next,
-      mapped: ["resting"],
-      microsteps: [1, 1],
-    };
-    await eventually(() => expect(seen).toEqual({ ...read, selected: 1 }));
-  });
+  it.runIf(XSTATE_HAS.snapshotReaders)(
+    "offers select, getAll, systemId and the functions that read a snapshot",
+    async () => {
+      const seen: Record<string, unknown> = {};
+      const counter = createMachine({ context: { count: 7 } });
+      const look = ({ self, system }: { self: AnyActorRef; system: AnyActorRef["system"] }): void => {
+        const snapshot = self.getSnapshot() as AnyMachineSnapshot;
+        const child = system.get("counter") as AnyActorRef & { systemId: string };
+        self
+          .select(({ context }: AnyMachineSnapshot) => context.count)
+          .subscribe((count) => (seen["selected"] = count));
+        Object.assign(seen, {
+          all: Object.keys(system.getAll()),
+          systemId: child.systemId,
+          count: child.select(({ context }: AnyMachineSnapshot) => context.count).get(),
+          next: getNextTransitions(snapshot).map(({ eventType, meta }) => [eventType, meta]),
+          mapped: mapState(snapshot, { states: { idle: { map: () => "resting" } } }).map(({ result }) => result),
+          microsteps: [
+            getInitialMicrosteps(kiosk).length,
+            getMicrosteps(snapshot.machine, snapshot, { type: "add" }).length,
+          ],
+        });
+      };
+      const add = { meta: { id: 1 }, actions: assign({ count: 1 }) };
+      const invoke = [
+        { src: counter, systemId: "counter" },
+        { src: fromCallback(() => {}), systemId: "idler" },
+      ];
+      const states = { idle: { on: { look: { actions: look }, add } } };
+      const { send } = await start(createMachine({ context: { count: 0 }, invoke, initial: "idle", states } as never));
+      await send({ type: "look" });
+      await eventually(() => expect(seen).toHaveProperty("all"));
+      await send({ type: "add" });
+      const next = [
+        ["look", undefined],
+        ["add", { id: 1 }],
+      ];
+      const read = {
+        all: ["counter", "idler"],
+        systemId: "counter",
+        count: 7,
+        next,
+        mapped: ["resting"],
+        microsteps: [1, 1],
+      };
+      await eventually(() => expect(seen).toEqual({ ...read, selected: 1 }));
+    },
+  );
 
-  it("obeys options.maxIterations", async () => {
+  // A node enforces the option itself. A durable actor leaves it to XState, and has `maxMicrosteps`.
+  it.runIf(XSTATE_HAS.maxIterations || start === supervised)("obeys options.maxIterations", async () => {
     const always = {
       guard: ({ context }: { context: { count: number } }) => context.count < 50,
       actions: assign(({ context }) => ({ count: context["count"] + 1 })),
@@ -157,7 +167,7 @@ describe.each([
   });
 });
 
-describe("xstate.route", () => {
+describe.runIf(XSTATE_HAS.routes)("xstate.route", () => {
   it("arrives from sendToNode", async () => {
     const machine = createMachine({ on: { touch: { actions: sendToNode("kiosk", MENU) } } });
     const children = [{ id: "kiosk", machine: kiosk }];

@@ -23,7 +23,9 @@ async function filesOf(mode: string): Promise<readonly string[]> {
   const args = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", "--json", "--mode", mode];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT });
   const listed = JSON.parse(stdout) as { file: string; projectName: string }[];
-  return listed.filter(({ projectName }) => projectName !== "oldest XState").map(({ file }) => normalize(file));
+  return listed
+    .filter(({ projectName }) => !projectName.startsWith("oldest XState"))
+    .map(({ file }) => normalize(file));
 }
 
 const suites = new Map<string, readonly string[]>();

@@ -69,6 +69,22 @@ export const ON_THE_BUNDLE = [
 /** `npm run test:nats-current` runs these against a current nats-server. */
 export const ON_CURRENT_NATS = without(files(["test/nats/**/*.test.ts", "test/cli/doctor*.test.ts"]), END_TO_END);
 
+/** `npm test` runs these with the oldest supported XState as well as with the current one. */
+export const QUICK_ON_OLDEST_XSTATE = [
+  "test/package/xstate-in-use.test.ts",
+  "test/tree/machine-node/throwing-starts.test.ts",
+];
+
+/** The tests of users' machines, of all three kinds. `npm run test:release` runs them with the oldest supported XState. */
+export const ON_OLDEST_XSTATE = without(
+  files([
+    "test/{actors,testing,tree/machine-node}/**/*.test.ts",
+    "test/tree/node/node-actor.test.ts",
+    ...QUICK_ON_OLDEST_XSTATE,
+  ]),
+  MUTATIONS,
+);
+
 /** Long seeded runs. The gate runs them with `SAMPLES`, and `npm run test:release` runs them in full. */
 export const SAMPLED = [
   "test/actors/shard/differential.test.ts",
