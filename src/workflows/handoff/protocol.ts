@@ -153,11 +153,13 @@ function compile(): ValidateFunction<HandoffMessage> {
   );
 }
 
-/** A bundler provides `require`, and follows only that. */
+/** A bundler provides `require`, and follows only that. A global one, as in the REPL, searches the user's project instead. */
 function loadAjv(): unknown {
-  return typeof require === "function"
-    ? require("ajv/dist/2020.js")
-    : createRequire(import.meta.url)("ajv/dist/2020.js");
+  try {
+    return require("ajv/dist/2020.js");
+  } catch {
+    return createRequire(import.meta.url)("ajv/dist/2020.js");
+  }
 }
 
 function refusing(read: () => unknown): unknown {
