@@ -1,12 +1,7 @@
 /** The public subpath `fractal-tree/nats`. */
-export {
-  credsAuthenticator,
-  jwtAuthenticator,
-  nkeyAuthenticator,
-  tokenAuthenticator,
-  usernamePasswordAuthenticator,
-} from "@nats-io/transport-node";
+export { tokenAuthenticator, usernamePasswordAuthenticator } from "@nats-io/transport-node";
 export { jetStreamLog } from "./log/jet-stream-log.js";
+export { credsAuthenticator, jwtAuthenticator, nkeyAuthenticator } from "./tree/transport/authenticators.js";
 export { connectNats } from "./tree/transport/connect-nats.js";
 export { natsTransport } from "./tree/transport/nats.js";
 export {

@@ -5,6 +5,7 @@ import { toError } from "../base/mishaps.js";
 import { present } from "../operations/observe/params.js";
 import { decodeText } from "../base/text-input.js";
 import { connectNats, type NatsOptions } from "../tree/transport/connect-nats.js";
+import { jwtIn, seedIn } from "../tree/transport/login-files.js";
 import type { Transport } from "../tree/transport/transport.js";
 import { environment } from "./environment.js";
 import { TEXT, UsageError } from "./usage.js";
@@ -94,7 +95,7 @@ export function natsOptionsOf(flags: ConnectionFlags, usage: string, fallback: C
 function authentication({ creds, nkey }: ConnectionFlags, usage: string): Pick<NatsOptions, "authenticator"> {
   if (creds !== undefined) return { authenticator: rereading(() => credsOf(creds, usage)) };
   if (nkey === undefined) return {};
-  return { authenticator: rereading(() => nkeyAuthenticator(seedIn(contentOf(nkey, "nkey", usage), "nkey", usage))) };
+  return { authenticator: rereading(() => nkeyAuthenticator(seedOf(contentOf(nkey, "nkey", usage), "nkey", usage))) };
 }
 
 /** Reads the file now, and again for each connection attempt, so that a renewed JWT needs no restart. */
@@ -112,15 +113,15 @@ function rereading(read: () => Authenticator): Authenticator {
 
 function credsOf(file: string, usage: string): Authenticator {
   const text = contentOf(file, "creds", usage);
-  const jwt = /^\s*(eyJ[\w-]*\.[\w=-]+\.[\w=-]+)\s*$/m.exec(text)?.[1];
+  const jwt = jwtIn(text);
   if (jwt === undefined) throw new UsageError(`${nameOf("creds")} must be a credentials file, but has no JWT`, usage);
-  return jwtAuthenticator(jwt, seedIn(text, "creds", usage));
+  return jwtAuthenticator(jwt, seedOf(text, "creds", usage));
 }
 
 /** Errors never quote the file: it is secret. */
-function seedIn(text: string, flag: Flag, usage: string): Uint8Array {
-  const seed = /^\s*(S[A-Z2-7]{57})\s*$/m.exec(text)?.[1];
-  if (seed !== undefined) return Buffer.from(seed);
+function seedOf(text: string, flag: Flag, usage: string): Uint8Array {
+  const seed = seedIn(text);
+  if (seed !== undefined) return seed;
   throw new UsageError(`${nameOf(flag)} must be a file with an nkey seed: a line of 58 characters, "SU…"`, usage);
 }
 

@@ -1,6 +1,6 @@
 /** The authenticators of `fractal-tree/nats` log in to a server that demands them. */
 import { nkeys } from "@nats-io/transport-node";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import * as nats from "../../src/nats.js";
 import { hostedAccount } from "../support/nats-jwt.js";
 import { startNatsServer } from "../support/nats-server.js";
@@ -23,4 +23,42 @@ it.each([
   await expect(nats.connectNats(options)).rejects.toThrow(/authoriz|credentials/i);
   const transport = await nats.connectNats({ ...options, authenticator });
   await transport.close();
+});
+
+describe("a file as another tool has saved it", () => {
+  const login = nats.jwtAuthenticator(jwt, Buffer.from(seed))("nonce") as { nkey: string; sig: string };
+
+  it.each<[string, (text: string) => unknown]>([
+    ["a final line end", (text) => Buffer.from(`${text}\n`)],
+    ["no final line end", (text) => Buffer.from(text.trimEnd())],
+    ["CRLF", (text) => Buffer.from(`${text}\n`.replaceAll("\n", "\r\n"))],
+    ["CR", (text) => Buffer.from(`${text}\n`.replaceAll("\n", "\r"))],
+    ["spaces and blank lines", (text) => Buffer.from(`\n  ${text.replaceAll("\n", " \n\n\t")} `)],
+    ["UTF-16 with a mark", (text) => Buffer.from(`\uFEFF${text}\r\n`, "utf16le")],
+    ["a string", (text) => `\uFEFF${text}\r\n`],
+    ["an ArrayBuffer", (text) => Uint8Array.from(Buffer.from(`${text}\n`.replaceAll("\n", "\r\n"))).buffer],
+  ])("gives the same login: %s", (_, save) => {
+    const saved = (text: string) => save(text) as never;
+    expect(nats.credsAuthenticator(saved(creds))("nonce")).toEqual(login);
+    expect(nats.jwtAuthenticator(saved(jwt), () => saved(seed))("nonce")).toEqual(login);
+    expect(nats.nkeyAuthenticator(saved(seed))("nonce")).toEqual({ nkey: login.nkey, sig: login.sig });
+  });
+
+  it("is read again at each login", () => {
+    const files = [creds, hosted.creds()].map((text) => Buffer.from(text.replaceAll("\n", "\r\n")));
+    const authenticate = nats.credsAuthenticator(() => files.shift() as Buffer);
+    expect(authenticate("nonce")).toEqual(login);
+    expect(authenticate("nonce")).not.toMatchObject({ nkey: login.nkey });
+  });
+
+  it("is rejected without a quote if it is damaged", () => {
+    expect(() => nats.credsAuthenticator(seed as never)("nonce")).toThrow(/^unable to parse credentials$/);
+    expect(() => nats.nkeyAuthenticator(Buffer.from(seed.slice(0, 40)))("nonce")).toThrow(/^nkeys: [a-z ]+$/);
+  });
+});
+
+it("passes other values on unchanged", () => {
+  expect(nats.jwtAuthenticator(" opaque ")("nonce")).toEqual({ jwt: " opaque ", nkey: "", sig: "" });
+  expect(nats.nkeyAuthenticator()("nonce")).toEqual({ nkey: "", sig: "" });
+  expect(nats.tokenAuthenticator("open\n")()).toEqual({ auth_token: "open\n" });
 });
