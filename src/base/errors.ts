@@ -226,8 +226,8 @@ export class ChildExistsError extends FractalTreeError {
   override readonly name = "ChildExistsError";
   readonly path: string;
 
-  constructor(path: string) {
-    super("CHILD_EXISTS", `there is a child at ${path} already; restart it, or delete it first`);
+  constructor(path: string, remedy = "restart it, or delete it first") {
+    super("CHILD_EXISTS", `there is a child at ${path} already; ${remedy}`);
     this.path = path;
   }
 }

@@ -143,6 +143,25 @@ describe("a singleton", () => {
     expect(node.whichChildren().map(({ id }) => id)).toEqual(["feed"]);
   });
 
+  it('is shared by the callers of a replica with ifExists: "use"', async () => {
+    const fleet = new Fleet();
+    const first = await fleet.start([], { services: { elections: { electionsMax: 1 } } });
+    const second = await fleet.start([]);
+    const useTwice = ({ node }: Member, parts = {}) => {
+      const use = () => node.startChild(fleet.feed(parts), { ifExists: "use" }).then(({ state }) => state, String);
+      return fleet.settle(Promise.all([use(), use()]));
+    };
+    expect(await useTwice(first)).toEqual(["running", "running"]);
+    expect(await useTwice(second)).toEqual(["stopped", "stopped"]);
+    expect(await useTwice(second)).toEqual(["stopped", "stopped"]);
+    const refused = expect.stringContaining("electionsMax");
+    expect(await useTwice(first, { id: "other" })).toEqual([refused, refused]);
+    void first.node.terminateChild("feed");
+    expect(await useTwice(first)).toEqual(["stopped", "stopped"]);
+    await fleet.until(() => stateAt(second) === "running");
+    expect([fleet.runs.length, fleet.overlaps]).toEqual([2, 0]);
+  });
+
   it.for([1, 2, 3, 4, 5, 6])("never overlaps under the faults of seed %i", async (seed) => {
     const fleet = new Fleet(seed);
     const members = [await fleet.start(), await fleet.start(), await fleet.start()];

@@ -3,6 +3,7 @@
  * are being started or stopped.
  */
 import type { SupervisionDecision } from "../../../machines/supervision/supervision.js";
+import { whenAborted } from "../../base/async/abort.js";
 
 interface Wait {
   isOver(decision: SupervisionDecision): boolean;
@@ -13,13 +14,19 @@ export class DecisionWaits {
   readonly #byChild = new Map<string, Set<Wait>>();
   #isClosed = false;
 
-  /** Resolves with the next decision about the child that `isOver` accepts, or with null once the waits are closed. */
-  until(id: string, isOver: Wait["isOver"]): Promise<SupervisionDecision | null> {
+  /** Resolves with the next decision about the child that `isOver` accepts, or with null if the wait is ended before. */
+  until(id: string, isOver: Wait["isOver"], signal?: AbortSignal): Promise<SupervisionDecision | null> {
     if (this.#isClosed) return Promise.resolve(null);
     return new Promise((resolve) => {
       const waits = this.#byChild.get(id) ?? new Set<Wait>();
-      waits.add({ isOver, resolve });
+      const wait = { isOver, resolve };
+      waits.add(wait);
       this.#byChild.set(id, waits);
+      if (signal === undefined) return;
+      whenAborted(signal, () => {
+        waits.delete(wait);
+        resolve(null);
+      });
     });
   }
 
@@ -36,6 +43,11 @@ export class DecisionWaits {
 
   close(): void {
     this.#isClosed = true;
+    this.endAll();
+  }
+
+  /** Ends the present waits without a decision. */
+  endAll(): void {
     for (const waits of this.#byChild.values()) for (const wait of waits) wait.resolve(null);
     this.#byChild.clear();
   }

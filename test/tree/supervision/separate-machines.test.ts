@@ -54,3 +54,20 @@ test.each([
   await expect(pump.get(within)).rejects.toMatchObject({ code: "MACHINE_NOT_RUNNING" });
   expect(failures).toHaveLength(1);
 });
+
+test('requests with ifExists: "use" share a process, and a new one after its machine has finished', async () => {
+  await using server = await startNatsServer();
+  const transport = await connectNats({ servers: server.url, tree: "t" });
+  await using _ = { [Symbol.asyncDispose]: () => transport.close() };
+  const start = childProcess(PROGRAM, { data: server.url });
+  const template = { start, restart: "transient", startTimeoutMs: PATIENCE_MS } as const;
+  await using plant = createNode({ path: "plant", transport, supervision: { template } });
+  await plant.start();
+  const use = async () => (await plant.startChild({ id: "pump" }, { ifExists: "use" })).pid;
+  const retire = () => machineAt(plant, "plant.pump").send({ type: "retire" }, within);
+  const pids = await Promise.all([use(), use()]);
+  await retire();
+  pids.push(...(await Promise.all([use(), use()])));
+  expect(await retire()).toMatchObject({ status: "done" });
+  expect(pids.map((pid) => pids.indexOf(pid))).toEqual([0, 0, 2, 2]);
+});

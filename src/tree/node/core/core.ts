@@ -111,6 +111,8 @@ export class NodeCore {
   disconnectedAtMs: number | null = null;
   /** The node leaves: a neighbour that is not there is not waited for any more. */
   isLeaving = false;
+  /** Its machine has crashed, and the node will fail and end once the last answers are out. */
+  hasCrashed = false;
   /** The operations that this node offers over direct routes, by name; null for none. */
   directOffers: Map<string, { readonly ticketMs: number }> | null = null;
   /** Whether its own calls take the direct routes that they are offered. */

@@ -1,0 +1,105 @@
+/**
+ * `startChild` with `ifExists: "use"`. Without it, all but one of the requests that start the same child are rejected
+ * before that child can take their calls.
+ *
+ * Each caller looks at the child, waits if the child is between two states, and looks again. The first one that finds the
+ * id free starts the child, and the others share the outcome of that start.
+ *
+ * SU1. A caller that gives up ends only its own wait, and starts nothing afterwards.
+ * SU2. A start that fails is not repeated for the callers that have waited for it.
+ * SU3. An id that the node's machine lists is left to that list, which would otherwise find it taken.
+ */
+import type { SupervisedChild } from "../../../../machines/supervision/supervised-child.js";
+import type { Deadline } from "../../../base/async/deadline.js";
+import { ChildExistsError, ChildNotStartedError } from "../../../base/errors.js";
+import { REASON_LEAVING, STATES } from "../../protocol/messages.js";
+import type { ChildLink } from "../children/child-link.js";
+import { untilTrue } from "../ending/shutdown.js";
+import type { ResolvedChildSpec } from "../options/child-options.js";
+import type { ChildInfo, ChildOperations, ChildOperationsPort } from "./child-operations.js";
+
+export interface StartOrUse {
+  readonly port: ChildOperationsPort;
+  readonly operations: ChildOperations;
+  readonly spec: ResolvedChildSpec;
+  readonly deadline: Deadline;
+  /** Declares and starts the child, as a plain `startChild` does. */
+  readonly start: () => Promise<ChildInfo>;
+}
+
+/** The child, or null if the caller has to look again. */
+type Look = Promise<ChildInfo | null>;
+
+const FAILED_STARTS: ReadonlySet<string> = new Set(["finished", "terminated", "escalated"]);
+
+export async function startOrUse(request: StartOrUse): Promise<ChildInfo> {
+  const { port, spec, deadline } = request;
+  for (;;) {
+    const info = await look(request);
+    if (info !== null) return info;
+    if (deadline.isOver) deadline.signal.throwIfAborted(); // SU1
+    const isHalted = port.owned.has(spec.id) && port.owned.supervision.machine.isHalted;
+    if (isHalted || !port.isRunning)
+      throw new ChildNotStartedError(`${port.core.path}.${spec.id}`, "its parent is not running");
+  }
+}
+
+async function look(request: StartOrUse): Look {
+  const { core, children, owned } = request.port;
+  const { id } = request.spec;
+  const listChange = core.listing?.nextChange(id) ?? null;
+  if (listChange !== null) return listChange.then(() => null); // SU3
+  const link = children.get(id);
+  if (link === undefined) return request.start();
+  const child = owned.has(id) ? owned.supervision.machine.get(id) : undefined;
+  return child === undefined ? lookAtRemote(request, link) : lookAtOwned(request, link, child);
+}
+
+async function lookAtOwned(request: StartOrUse, link: ChildLink, child: SupervisedChild): Look {
+  const { port, operations, deadline } = request;
+  const { id } = link;
+  const outcome = child.terminated ? undefined : operations.startInProgress(id);
+  if (outcome !== undefined) return outcome; // SU2
+  if (operations.standsBy(id)) return operations.info(id);
+  if (child.state === "stopped" && child.terminated) return operations.restart(id);
+  const isEnding = child.state === "stopping" || child.terminated || (child.state === "running" && willEnd(port, link));
+  if (child.state === "running" && !isEnding) return operations.info(id);
+  port.owned.hurry(id, "call");
+  const decision = await port.owned.supervision.nextChange(id, deadline.signal);
+  if (decision === null || isEnding) return null;
+  // Another look could wait for ever for a child that ends as soon as it is ready.
+  if (decision.decision === "ready" && port.owned.has(id)) return operations.info(id);
+  const hasFailed = FAILED_STARTS.has(decision.decision) && !operations.standsBy(id);
+  if (hasFailed) throw new ChildNotStartedError(link.path, decision.reason); // SU2
+  return null;
+}
+
+/** Whether a child has finished, has failed or is stopping, although its supervisor still counts it as running. */
+function willEnd({ leaseChain }: ChildOperationsPort, link: ChildLink): boolean {
+  if (link.hasFinished) return true;
+  // A crash, or the stop of an idle child, is reported only later. A child in this thread can be asked.
+  const core = leaseChain.coreOf(link);
+  if (core !== undefined && (core.isLeaving || core.hasCrashed)) return true;
+  const { report } = link;
+  if (report === null || !link.hasReported) return false;
+  return STATES[report.state] === "FAILED" || (report.reasons & REASON_LEAVING) !== 0;
+}
+
+/** The id belongs to a child that this node does not start: it was declared as remote, or has joined by itself. */
+async function lookAtRemote({ port, operations, spec, deadline }: StartOrUse, link: ChildLink): Look {
+  const { core, children } = port;
+  if (!link.listed && link.boot === "") {
+    // An announcement alone does not hold the id: it may be the last message of a predecessor.
+    children.forget(link);
+    if (children.get(link.id) === undefined) return null;
+  }
+  if (spec.owned === null) return operations.info(link.id);
+  const isSettled = (): boolean => (link.isAttached ? !willEnd(port, link) : !link.isOpen);
+  if (!isSettled()) {
+    const untilMs = core.now() + spec.owned.plan.startTimeoutMs;
+    const isOver = (): boolean => isSettled() || !port.isRunning || deadline.isOver;
+    await untilTrue(core, isOver, { deadlineAtMs: () => untilMs, wait: core.wait.bind(core) });
+    if (isOver()) return null;
+  } else if (link.isAttached) return operations.info(link.id);
+  throw new ChildExistsError(link.path, "it is remote and not ready, so start its process, or delete it first");
+}
