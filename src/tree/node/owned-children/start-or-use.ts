@@ -5,22 +5,40 @@
  * Each caller looks at the child, waits if the child is between two states, and looks again. The first one that finds the
  * id free starts the child, and the others share the outcome of that start.
  *
- * SU1. A caller that gives up ends only its own wait, and starts nothing afterwards.
- * SU2. A start that fails is not repeated for the callers that have waited for it.
- * SU3. An id that the node's machine lists is left to that list, which would otherwise find it taken.
+ * SOU1. A caller that gives up ends only its own wait, and starts nothing afterwards.
+ * SOU2. A start that fails is not repeated for the callers that have waited for it.
+ * SOU3. An id that the node's machine lists is left to that list, which would otherwise find it taken.
  */
 import type { SupervisedChild } from "../../../../machines/supervision/supervised-child.js";
 import type { Deadline } from "../../../base/async/deadline.js";
 import { ChildExistsError, ChildNotStartedError } from "../../../base/errors.js";
 import { REASON_LEAVING, STATES } from "../../protocol/messages.js";
 import type { ChildLink } from "../children/child-link.js";
-import { untilTrue } from "../ending/shutdown.js";
+import type { Children } from "../children/children.js";
+import type { NodeCore } from "../core/core.js";
 import type { ResolvedChildSpec } from "../options/child-options.js";
-import type { ChildInfo, ChildOperations, ChildOperationsPort } from "./child-operations.js";
+import type { ChildInfo } from "./child-info.js";
+import type { OwnedChildren } from "./owned-children.js";
+
+export interface StartOrUsePort {
+  readonly core: NodeCore;
+  readonly children: Children;
+  readonly owned: OwnedChildren;
+  readonly leaseChain: { coreOf(link: ChildLink): NodeCore | undefined };
+  /** Whether starting a child means something: the node runs and is not stopping. */
+  readonly isRunning: boolean;
+}
+
+interface Operations {
+  info(id: string): ChildInfo;
+  restart(id: string): Promise<ChildInfo>;
+  standsBy(id: string): boolean;
+  startInProgress(id: string): Promise<ChildInfo> | undefined;
+}
 
 export interface StartOrUse {
-  readonly port: ChildOperationsPort;
-  readonly operations: ChildOperations;
+  readonly port: StartOrUsePort;
+  readonly operations: Operations;
   readonly spec: ResolvedChildSpec;
   readonly deadline: Deadline;
   /** Declares and starts the child, as a plain `startChild` does. */
@@ -30,6 +48,9 @@ export interface StartOrUse {
 /** The child, or null if the caller has to look again. */
 type Look = Promise<ChildInfo | null>;
 
+/** How often a remote child that joins or leaves is looked at, in milliseconds. No supervisor decides about it. */
+const POLL_MS = 20;
+
 const FAILED_STARTS: ReadonlySet<string> = new Set(["finished", "terminated", "escalated"]);
 
 export async function startOrUse(request: StartOrUse): Promise<ChildInfo> {
@@ -37,7 +58,7 @@ export async function startOrUse(request: StartOrUse): Promise<ChildInfo> {
   for (;;) {
     const info = await look(request);
     if (info !== null) return info;
-    if (deadline.isOver) deadline.signal.throwIfAborted(); // SU1
+    if (deadline.isOver) deadline.signal.throwIfAborted(); // SOU1
     const isHalted = port.owned.has(spec.id) && port.owned.supervision.machine.isHalted;
     if (isHalted || !port.isRunning)
       throw new ChildNotStartedError(`${port.core.path}.${spec.id}`, "its parent is not running");
@@ -48,7 +69,7 @@ async function look(request: StartOrUse): Look {
   const { core, children, owned } = request.port;
   const { id } = request.spec;
   const listChange = core.listing?.nextChange(id) ?? null;
-  if (listChange !== null) return listChange.then(() => null); // SU3
+  if (listChange !== null) return listChange.then(() => null); // SOU3
   const link = children.get(id);
   if (link === undefined) return request.start();
   const child = owned.has(id) ? owned.supervision.machine.get(id) : undefined;
@@ -59,7 +80,7 @@ async function lookAtOwned(request: StartOrUse, link: ChildLink, child: Supervis
   const { port, operations, deadline } = request;
   const { id } = link;
   const outcome = child.terminated ? undefined : operations.startInProgress(id);
-  if (outcome !== undefined) return outcome; // SU2
+  if (outcome !== undefined) return outcome; // SOU2
   if (operations.standsBy(id)) return operations.info(id);
   if (child.state === "stopped" && child.terminated) return operations.restart(id);
   const isEnding = child.state === "stopping" || child.terminated || (child.state === "running" && willEnd(port, link));
@@ -70,12 +91,12 @@ async function lookAtOwned(request: StartOrUse, link: ChildLink, child: Supervis
   // Another look could wait for ever for a child that ends as soon as it is ready.
   if (decision.decision === "ready" && port.owned.has(id)) return operations.info(id);
   const hasFailed = FAILED_STARTS.has(decision.decision) && !operations.standsBy(id);
-  if (hasFailed) throw new ChildNotStartedError(link.path, decision.reason); // SU2
+  if (hasFailed) throw new ChildNotStartedError(link.path, decision.reason); // SOU2
   return null;
 }
 
 /** Whether a child has finished, has failed or is stopping, although its supervisor still counts it as running. */
-function willEnd({ leaseChain }: ChildOperationsPort, link: ChildLink): boolean {
+function willEnd({ leaseChain }: StartOrUsePort, link: ChildLink): boolean {
   if (link.hasFinished) return true;
   // A crash, or the stop of an idle child, is reported only later. A child in this thread can be asked.
   const core = leaseChain.coreOf(link);
@@ -98,7 +119,7 @@ async function lookAtRemote({ port, operations, spec, deadline }: StartOrUse, li
   if (!isSettled()) {
     const untilMs = core.now() + spec.owned.plan.startTimeoutMs;
     const isOver = (): boolean => isSettled() || !port.isRunning || deadline.isOver;
-    await untilTrue(core, isOver, { deadlineAtMs: () => untilMs, wait: core.wait.bind(core) });
+    while (!isOver() && core.now() < untilMs) await new Promise<void>((resolve) => core.wait(resolve, POLL_MS));
     if (isOver()) return null;
   } else if (link.isAttached) return operations.info(link.id);
   throw new ChildExistsError(link.path, "it is remote and not ready, so start its process, or delete it first");
