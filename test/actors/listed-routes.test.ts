@@ -8,6 +8,7 @@ import { expose } from "../../src/gateway.js";
 import { createNode, machineAt, memoryTransport } from "../../src/index.js";
 import { testActor, testApp } from "../../src/testing/index.js";
 import { describeMachine } from "../../src/tree/statechart/describe.js";
+import { XSTATE_HAS } from "../support/xstate-features.js";
 
 const routeTo = (id: string) => ({ type: "xstate.route", to: `#${id}` });
 const states = {
@@ -73,7 +74,7 @@ const KINDS: Record<string, Run> = {
   },
 };
 
-describe.each(Object.entries(KINDS))("a %s machine", (_, run) => {
+describe.runIf(XSTATE_HAS.routes).each(Object.entries(KINDS))("a %s machine", (_, run) => {
   it.each([naming, hiding])("takes only listed routes from callers, and all of its own ($id)", (machine) =>
     run(machine, { routes: ["help"] }, async ({ send, warnings }) => {
       await expect(send(routeTo("vault"))).rejects.toThrow("does not list the state");
@@ -121,7 +122,7 @@ describe.each(Object.entries(KINDS))("a %s machine", (_, run) => {
   );
 });
 
-it("limits the messages of other actors", async () => {
+it.runIf(XSTATE_HAS.routes)("limits the messages of other actors", async () => {
   const kiosks = actorKind("kiosk", hiding, { routes: ["help"] });
   const entry = [sendToActor(kiosks, "a", routeTo("vault")), sendToActor(kiosks, "a", { type: "touch" })];
   const guides = actorKind("guide", createMachine({ entry }));
@@ -131,16 +132,19 @@ it("limits the messages of other actors", async () => {
   expect(await app.actors.of(kiosks).until("a", "touched")).toMatchObject({ value: "touched" });
 });
 
-it.each([{}, { events: z.looseObject({ type: z.string() }) }])("limits broadcasts (%#)", async (options) => {
-  await using app = await testApp({ name: "mall", logger: "silent" });
-  const kiosks = app.live.of(liveKind("kiosk", naming, { ...options, routes: ["help"] }));
-  await (await kiosks.start("a", undefined)).join("all");
-  await expect(kiosks.room("all").broadcast(routeTo("vault"))).rejects.toThrow("does not list the state");
-  await kiosks.room("all").broadcast(routeTo("help"));
-  await kiosks.until("a", "help");
-});
+it.runIf(XSTATE_HAS.routes).each([{}, { events: z.looseObject({ type: z.string() }) }])(
+  "limits broadcasts (%#)",
+  async (options) => {
+    await using app = await testApp({ name: "mall", logger: "silent" });
+    const kiosks = app.live.of(liveKind("kiosk", naming, { ...options, routes: ["help"] }));
+    await (await kiosks.start("a", undefined)).join("all");
+    await expect(kiosks.room("all").broadcast(routeTo("vault"))).rejects.toThrow("does not list the state");
+    await kiosks.room("all").broadcast(routeTo("help"));
+    await kiosks.until("a", "help");
+  },
+);
 
-it("opens a state of a child machine that gets the event forwarded", () => {
+it.runIf(XSTATE_HAS.routes)("opens a state of a child machine that gets the event forwarded", () => {
   const machine = createMachine({
     invoke: {
       id: "pages",
@@ -158,7 +162,7 @@ it("opens a state of a child machine that gets the event forwarded", () => {
   });
 });
 
-it("decides what the gateway, testActor and charts offer", async () => {
+it.runIf(XSTATE_HAS.routes)("decides what the gateway, testActor and charts offer", async () => {
   const events = { "xstate.route": z.object({ to: z.enum(["#help"]) }) };
   const open = actorKind("kiosk", naming, { routes: ["help"] });
   const closed = actorKind("kiosk", hiding, { routes: [] });
@@ -169,7 +173,7 @@ it("decides what the gateway, testActor and charts offer", async () => {
   expect(describeMachine(hiding, []).events).toEqual(["pin", "touch"]);
 });
 
-describe("with XState 5.31.0, which ignores the named guard of a route", () => {
+describe.runIf(XSTATE_HAS.routes)("with XState 5.31.0, which ignores the named guard of a route", () => {
   const withGuard = (guard: unknown) =>
     setupIgnoringGuards({ guards: { never: () => false } }).createMachine({
       initial: "home",
