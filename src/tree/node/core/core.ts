@@ -22,6 +22,7 @@ import { randomId } from "../../../base/time/clock.js";
 import type { Letter, Route, Subscription } from "../../transport/transport.js";
 import type { Logger, ResolvedNodeOptions } from "../options/options.js";
 import type { ChildListing } from "./child-listing.js";
+import type { DeniedCallers } from "./denied-callers.js";
 import { NodeEmitter } from "./events.js";
 import { KeepingLogger, type KeptEvent } from "./last-events.js";
 import type { ReplicaContext } from "./replica-context.js";
@@ -119,6 +120,8 @@ export class NodeCore {
   takesDirectRoutes = true;
   /** The latest direct routes that this node did not let pass; null for none. */
   routeRefusals: Map<string, RouteRefusal> | null = null;
+  /** Null until the node denies a call. */
+  deniedCallers: DeniedCallers | null = null;
   /** Null until a session ends with messages in flight. */
   lostAnswers: LostAnswers | null = null;
   #ownCalls: OwnCalls | null = null;

@@ -3,6 +3,7 @@ import { type Outcome, refused } from "../../calls/call.js";
 import { callListener } from "../../../base/mishaps.js";
 import { pathBelow } from "../../protocol/path.js";
 import type { NodeCore } from "../core/core.js";
+import { DeniedCallers } from "../core/denied-callers.js";
 import type { PassingCall } from "../options/options.js";
 
 /** Null when it may pass; a rule that throws lets nobody pass. */
@@ -20,7 +21,16 @@ export function refusalBy(core: NodeCore, call: PassingCall): Outcome | null {
   callListener(ask, call, complain);
   if (isAllowed) return null;
   const caller = call.caller ?? "an unidentified node";
-  return refused("FORBIDDEN", `${core.path} does not let ${caller} call ${call.path}: its option authorize decides`);
+  const message = `${core.path} does not let ${caller} call ${call.path}: its option authorize decides`;
+  logDenial(core, call, message);
+  return refused("FORBIDDEN", message);
+}
+
+/** An operator need not rely on the caller to report a denial. The level is info, because it shows a rule at work. */
+export function logDenial(core: NodeCore, { caller, path: target, name }: PassingCall, message: string): void {
+  core.deniedCallers ??= new DeniedCallers();
+  if (core.deniedCallers.admit(caller, core.now()))
+    core.log.info({ event: "call.forbidden", path: core.path, caller, target, name }, message);
 }
 
 /** Ancestors may do everything below them. */

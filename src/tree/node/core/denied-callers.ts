@@ -1,0 +1,19 @@
+/** Bounds the log lines about denied calls, because many callers can be denied at once, each of them in a loop. */
+const INTERVAL_MS = 60_000;
+const CALLERS_MAX = 20;
+
+export class DeniedCallers {
+  readonly #logged = new Set<string | null>();
+  #sinceMs = -Infinity;
+
+  /** Returns whether to log a denial: in each minute, once for a caller, and for at most 20 callers. */
+  admit(caller: string | null, nowMs: number): boolean {
+    if (nowMs - this.#sinceMs >= INTERVAL_MS) {
+      this.#sinceMs = nowMs;
+      this.#logged.clear();
+    }
+    if (this.#logged.has(caller) || this.#logged.size >= CALLERS_MAX) return false;
+    this.#logged.add(caller);
+    return true;
+  }
+}
