@@ -29,6 +29,7 @@ import {
   POLL,
   type PollRequest,
   type ReadQuestion,
+  RELAY,
   SEND,
   type SendRequest,
   WATCH,
@@ -37,7 +38,7 @@ import {
 import { outboxOf, ownOutboxOf } from "./outbox.js";
 import { Registrar } from "./registrar.js";
 import type { Broadcast } from "./rooms/feed-items.js";
-import { RELAY, Relay } from "./rooms/relay.js";
+import { Relay } from "./rooms/relay.js";
 import { RoomHandle, roomKeyOf } from "./rooms/room-handle.js";
 import { Rooms, roomsEnded } from "./rooms/rooms.js";
 import { WatchSessions } from "./watch-sessions.js";

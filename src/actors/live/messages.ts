@@ -13,6 +13,8 @@ export const SEND = "ft.live.send";
 export const WATCH = "ft.live.watch";
 /** Takes a `PollRequest`. Returns the next `WatchedChange`s, or null if the session is not known. */
 export const POLL = "ft.live.poll";
+/** Takes a list of `Broadcast`s. Returns false if the replica has taken none, because it stops. */
+export const RELAY = "ft.live.relay";
 
 /** The most items of a `SendRequest`. */
 export const BATCH_MAX = 128;

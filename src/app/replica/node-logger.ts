@@ -2,7 +2,8 @@
 import { type Logger, loggerFrom } from "../../base/logging/logger.js";
 import { asWrapperOf } from "../../base/logging/resolve-logger.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
-import { REPLICAS, type ResolvedAppOptions } from "../options/options.js";
+import type { ResolvedAppOptions } from "../options/options.js";
+import { REPLICAS } from "../../tree/protocol/replica-path.js";
 import { hasSkippedHandover } from "./outage-cutoff.js";
 
 type Level = keyof Logger;

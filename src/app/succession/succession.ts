@@ -15,7 +15,8 @@ import { endSubject } from "../../tree/protocol/subjects.js";
 import type { HostingReplica } from "../../root/hosting.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import { replicaLinksOf } from "../replica/nodes.js";
-import { REPLICAS, type ResolvedAppOptions } from "../options/options.js";
+import type { ResolvedAppOptions } from "../options/options.js";
+import { REPLICAS } from "../../tree/protocol/replica-path.js";
 import type { Standby } from "./standby.js";
 
 export const replicaContract = contract("ft-replica", 1, {

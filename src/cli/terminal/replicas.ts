@@ -4,7 +4,7 @@ import type { TreeRow } from "../../index.js";
 import { readNode } from "../../operations/observe/nodes.js";
 import type { Source } from "../../operations/observe/source.js";
 import { lastToken, parentPath } from "../../tree/protocol/path.js";
-import { REPLICAS } from "../../app/options/options.js";
+import { REPLICAS } from "../../tree/protocol/replica-path.js";
 
 /** The fields are absent in other rows, and where they cannot be read. */
 export interface ReplicaRow extends TreeRow {

@@ -29,6 +29,10 @@ export class OwnFeed {
     return this.#followers.size > 0;
   }
 
+  get followers(): readonly Peer[] {
+    return Array.from(this.#followers.values(), ({ peer }) => peer);
+  }
+
   followerOf(session: string): Peer | undefined {
     return this.#followers.get(session)?.peer;
   }

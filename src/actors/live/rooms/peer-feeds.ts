@@ -6,6 +6,9 @@
  * RPF3. Members get a gap when a feed ends without an orderly stop, and when one begins after a broadcast.
  */
 import { whenAborted } from "../../../base/async/abort.js";
+import { atMost } from "../../../base/async/sleep.js";
+import { codeOf } from "../../../base/mishaps.js";
+import { isReplicaPath } from "../../../tree/protocol/replica-path.js";
 import { type LiveClient, mayPass } from "../client.js";
 import { keyOf, type Peer, type WatchedChange } from "../messages.js";
 import { WatchFeed } from "../watch-feed.js";
@@ -26,9 +29,14 @@ export interface PeerFeedsPort {
 interface Followed extends Peer {
   /** The members that the current feed has begun with. Null once the list is complete. */
   pages: (readonly Membership[])[] | null;
+  /** A feed of the peer has begun, and no rule has denied a later one. */
+  isAdmitted: boolean;
+  /** The peer has polled this node's feed. */
+  hasPolled: boolean;
 }
 
 const STOPPED_MAX = 256;
+const LOOK_WAIT_MS = 2_000;
 /** The first polls pass through the root, and would stall with it. Short ones soon make way for the direct route. */
 const FIRST_HOLD_MS = 200;
 
@@ -57,6 +65,14 @@ export class PeerFeeds {
     return this.#hasSearched && [...this.#followed.values()].every(isMutual);
   }
 
+  /** Whether replicas use rooms, but the feeds have not run in both directions with any. An outage changes nothing. */
+  get isOneSided(): boolean {
+    const { feed } = this.#port;
+    const replicas = this.#replicas;
+    if (replicas.length === 0) return feed.followers.some(({ path }) => isReplicaPath(path));
+    return !replicas.some(({ isAdmitted, hasPolled, boot }) => isAdmitted && (hasPolled || feed.isFollowedBy(boot)));
+  }
+
   /** Follows all replicas that the root lists. Call it after each registration (RPF1). */
   async search(): Promise<void> {
     const { client } = this.#port;
@@ -77,9 +93,38 @@ export class PeerFeeds {
     }
   }
 
+  /**
+   * Asks the root for replicas if no replica and no member is known. A rule may have kept a later replica from calling here.
+   * Returns null if there is no need or no parent to ask. It never rejects.
+   */
+  lookForReplicas(): Promise<void> | null {
+    const { core, runtime } = this.#port.client;
+    const isCutOff = runtime.uplink?.isOpen === false || !core.options.transport.connected;
+    if (isCutOff || !this.#port.presence.isEmpty || this.#replicas.length > 0) return null;
+    const followed = this.#followReplicas().catch(() => {});
+    return atMost(core.options.clock, LOOK_WAIT_MS, followed);
+  }
+
+  async #followReplicas(): Promise<void> {
+    const paths = (await this.#port.client.locator.hosts(ROOMS_KIND)).filter(isReplicaPath);
+    for (const peer of await Promise.all(paths.map((path) => this.#find(path)))) if (peer !== null) this.follow(peer);
+  }
+
+  get #replicas(): readonly Followed[] {
+    return [...this.#followed.values()].filter(({ path }) => isReplicaPath(path));
+  }
+
   follow({ path, boot }: Peer): void {
     if (this.#followed.has(boot) || this.#stopped.includes(boot) || path === this.#port.client.core.path) return;
-    if (!this.#closed.signal.aborted) void this.#keepFollowing({ path, boot, pages: [] });
+    if (!this.#closed.signal.aborted)
+      void this.#keepFollowing({ path, boot, pages: [], isAdmitted: false, hasPolled: false });
+  }
+
+  /** Follows a peer back (RPF1). */
+  polledBy(follower: Peer): void {
+    this.follow(follower);
+    const peer = this.#followed.get(follower.boot);
+    if (peer !== undefined) peer.hasPolled = true;
   }
 
   close(): void {
@@ -136,7 +181,10 @@ export class PeerFeeds {
         else if (change.result === null) end("stopped");
         else if ("view" in change.result) this.#apply(peer, decodeItem(change.result.view));
       };
-      const unwatch = feed.watch(target, listener, () => end("lost"));
+      const unwatch = feed.watch(target, listener, (error) => {
+        if (codeOf(error) === "FORBIDDEN") peer.isAdmitted = false;
+        end("lost");
+      });
       const forget = whenAborted(this.#closed.signal, () => end("lost"));
     });
   }
@@ -155,6 +203,7 @@ export class PeerFeeds {
       case "listed":
         presence.replace(peer.boot, peer.pages?.flat() ?? []);
         peer.pages = null;
+        peer.isAdmitted = true;
         if (item.hasBroadcast) local.reportGap(peer.path); // RPF3
         return this.#port.feedsChanged();
     }

@@ -33,6 +33,10 @@ export class Presence {
     this.#memory = memory;
   }
 
+  get isEmpty(): boolean {
+    return this.#rooms.size === 0;
+  }
+
   /** By id. Returns the same array until the room changes. */
   members(room: string): readonly RoomMember[] {
     const table = this.#rooms.get(room);

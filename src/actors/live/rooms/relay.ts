@@ -1,19 +1,18 @@
 /**
- * Hands the broadcasts of a stopping replica to another one, which publishes them as its own. A stopping replica takes no
- * polls, but its tasks and durable actors still finish their work.
+ * Hands broadcasts to a replica, which publishes them as its own. A stopping replica needs that: it takes no polls, but its
+ * tasks and durable actors still finish their work. So does a site that cannot use its feed (`site-relay.ts`).
  *
  * RRL1. One request is in flight, and the same replica gets them all until it refuses, which keeps the order.
  * RRL2. A request that may have arrived is not repeated.
+ * RRL3. Replicas are asked first. A site hands nothing to another site, whose rights may be greater than its own.
  */
 import { LinkedSet } from "../../../base/linked-map.js";
 import { propertyOf, textOf } from "../../../base/mishaps.js";
+import { isReplicaPath } from "../../../tree/protocol/replica-path.js";
 import type { LiveClient } from "../client.js";
 import { roomBytesOf } from "../encoded-views.js";
-import { addressOf, BATCH_MAX, liveError } from "../messages.js";
+import { addressOf, BATCH_MAX, liveError, RELAY } from "../messages.js";
 import { type Broadcast, ROOMS_KIND } from "./feed-items.js";
-
-/** Takes a list of `Broadcast`s. Returns false if the replica has taken none, because it stops too. */
-export const RELAY = "ft.live.relay";
 
 const LOOKUP = { timeoutMs: 2_000 };
 
@@ -50,7 +49,8 @@ export class Relay {
       await this.#handOver(batch.map(({ item }) => item));
       for (const waiting of batch) waiting.resolve();
     } catch (error) {
-      const reason = `this replica stops, and no other has confirmed the broadcast: ${textOf(error)}`;
+      const who = isReplicaPath(this.#client.core.path) ? "this replica stops, and no other" : "no replica";
+      const reason = `${who} has confirmed the broadcast: ${textOf(error)}`;
       for (const waiting of batch)
         waiting.reject(liveError(subjectOf(waiting), "ACTOR_UNAVAILABLE", reason, "unknown"));
     }
@@ -73,25 +73,35 @@ export class Relay {
 
   async #handOver(items: readonly Broadcast[]): Promise<void> {
     const client = this.#client;
-    if (this.#path !== null && (await this.#offer(this.#path, items))) return;
+    if (this.#path !== null && (await this.#offer(this.#path, items)) === null) return;
     const hosts = await client.read(ROOMS_KIND, LOOKUP, () => client.locator.hosts(ROOMS_KIND));
-    const others = hosts.filter((path) => path !== client.core.path);
-    for (const path of others) {
+    let rejection: string | null = null;
+    for (const path of candidatesAmong(hosts, client.core.path)) {
       this.#path = path;
-      if (await this.#offer(path, items)) return;
+      rejection = await this.#offer(path, items);
+      if (rejection === null) return;
     }
     // Without another replica that uses rooms, there is no member.
-    if (others.length > 0) throw new Error("all replicas with rooms have refused it");
+    if (rejection !== null) throw new Error(`all replicas with rooms have refused it; ${rejection}`);
   }
 
-  async #offer(path: string, items: readonly Broadcast[]): Promise<boolean> {
+  /** Resolves with null if the replica has taken the items, and otherwise with the reason. */
+  async #offer(path: string, items: readonly Broadcast[]): Promise<string | null> {
     try {
-      return await this.#client.call<boolean>(path, RELAY, items);
+      return (await this.#client.call<boolean>(path, RELAY, items)) ? null : `${path} stops`;
     } catch (error) {
-      if (propertyOf(error, "status") === "notStarted") return false;
+      if (propertyOf(error, "status") === "notStarted") return textOf(error);
       throw error; // RRL2
     }
   }
+}
+
+/** RRL3. Where no replica uses rooms, all nodes that do are equals. */
+function candidatesAmong(hosts: readonly string[], own: string): readonly string[] {
+  const others = hosts.filter((path) => path !== own);
+  const replicas = others.filter(isReplicaPath);
+  if (isReplicaPath(own)) return [...replicas, ...others.filter((path) => !isReplicaPath(path))];
+  return replicas.length > 0 ? replicas : others;
 }
 
 function subjectOf({ item }: Waiting): { readonly kind: string; readonly id: null } {

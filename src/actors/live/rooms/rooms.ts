@@ -9,6 +9,7 @@
 import { atMost } from "../../../base/async/sleep.js";
 import { NodeEndedError } from "../../../base/errors.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
+import { isReplicaPath } from "../../../tree/protocol/replica-path.js";
 import type { LiveClient } from "../client.js";
 import type { LiveActor } from "../live-actor.js";
 import { ADMISSION_SHARE, BACKLOG_MIN_BYTES, memoryOf } from "../live-memory.js";
@@ -21,6 +22,7 @@ import { LocalMembers } from "./local-members.js";
 import { OwnFeed, type OwnFeedPort } from "./own-feed.js";
 import { PeerFeeds, type PeerFeedsPort } from "./peer-feeds.js";
 import { Presence } from "./presence.js";
+import { SiteRelay } from "./site-relay.js";
 
 const CONNECT_WAIT_MS = 3_000;
 const STOP_WAIT_MS = 2_000;
@@ -38,6 +40,8 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
   readonly local: LocalMembers;
   readonly feed: OwnFeed = new OwnFeed(this);
   readonly #peers: PeerFeeds = new PeerFeeds(this);
+  /** Null in a replica. */
+  readonly #siteRelay: SiteRelay | null;
   /** Checks the wait of the start, and later that of the stop. */
   feedsChanged: () => void = ignore;
   /** Whether a stop has queued the end of the feed. */
@@ -53,6 +57,7 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
     this.sessions = sessions;
     this.presence = new Presence(memoryOf(this.core));
     this.local = new LocalMembers(this.core);
+    this.#siteRelay = isReplicaPath(this.core.path) ? null : new SiteRelay(client);
     this.#lastCall = this.#until(() => this.#peers.isConnected, CONNECT_WAIT_MS); // RMS2
     registrar.reserve(keyOf({ kind: ROOMS_KIND, id: this.core.path }), () => void this.#peers.search());
   }
@@ -102,22 +107,32 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
     if (whyFull !== null) throw liveError(subject, "ACTOR_OVERLOADED", whyFull);
     const bytes = CALL_BYTES + item.event.length;
     this.#countWaiting(bytes);
+    const looked = this.#siteRelay === null ? null : this.#peers.lookForReplicas();
+    let relayed: Promise<void> | undefined;
     await this.inOrder(async () => {
       const outcome: unknown = validated instanceof Promise ? await validated : validated;
+      if (looked !== null) await looked;
       this.#countWaiting(-bytes);
       if (typeof outcome === "string") throw liveError(subject, "ACTOR_INVALID_EVENT", outcome);
       if (this.feed.hasEnded || this.core.isOver) throw roomsEnded(this.core);
+      if (this.#siteRelay !== null && this.#peers.isOneSided) {
+        // The next call need not wait for the answer, so that broadcasts travel in batches.
+        relayed = this.#siteRelay.broadcast(item, bytes); // SRL1
+        return;
+      }
+      if (this.#siteRelay?.isBusy === true) await this.#siteRelay.settled; // SRL2
       const { options, path } = this.core;
       options.telemetry?.sample({ kind: "liveBroadcast", name: subject.kind, path, detail: "", value: 1 });
       this.feed.publish(item);
       return this.local.deliver(item, shared);
     });
+    if (relayed !== undefined) await relayed;
   }
 
   /** Follows the replica that polls this session back. */
   polled(session: string): void {
     const follower = this.feed.followerOf(session);
-    if (follower !== undefined) this.#peers.follow(follower);
+    if (follower !== undefined) this.#peers.polledBy(follower);
   }
 
   /** Ends the feed, and gives its followers a while to fetch the rest. */
@@ -127,6 +142,7 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
     await this.#nextTurn();
     this.isEnding = true;
     await this.inOrder(() => this.feed.end());
+    if (this.#siteRelay?.isBusy === true) await atMost(this.core.options.clock, STOP_WAIT_MS, this.#siteRelay.settled);
     await this.#until(() => !this.feed.hasFollowers, STOP_WAIT_MS);
     this.close();
   }

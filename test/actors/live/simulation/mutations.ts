@@ -113,7 +113,7 @@ export const LIVE_MUTATIONS: readonly Mutation[] = [
     "one-way",
     "a replica does not follow back (RPF1)",
     ROOMS,
-    "if (follower !== undefined) this.#peers.follow(follower);",
+    "if (follower !== undefined) this.#peers.polledBy(follower);",
     "",
   ),
   known(
