@@ -1,6 +1,8 @@
 /** Finds the replica that a machine runs in, for machines that are not stored: live actors and supervised machines. */
+import { CommandError } from "../../base/errors.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
+import { whySendDenied } from "../../tree/node/routing/actor-rules.js";
 import { parentPath } from "../../tree/protocol/path.js";
 import type { Creation } from "./create-option.js";
 
@@ -16,6 +18,8 @@ export interface Messenger {
   /** The replica's node. */
   readonly node: Endpoint;
   send(message: OutgoingMessage): void;
+  /** Logs that the message is not delivered. */
+  giveUp(message: OutgoingMessage, error: unknown): void;
 }
 
 /** By transport, which a node shares with its children in the same process, and then by path. */
@@ -46,4 +50,13 @@ export function messengerOf(node: object | undefined): Messenger | undefined {
 export function replicaMessengerOf(node: Endpoint): Messenger | undefined {
   const messenger = messengerOf(node);
   return messenger && coreOf(messenger.node)?.replica ? messenger : undefined;
+}
+
+/** Returns an error if `authorizeActors` keeps `via` from making the call `name` for the sender, and otherwise null. */
+export function denialOf(sender: object, via: Endpoint, name: string): CommandError | null {
+  const from = coreOf(sender);
+  const ancestor = coreOf(via);
+  const message = from && ancestor ? whySendDenied(from, ancestor, name) : null;
+  if (message === null) return null;
+  return new CommandError({ status: "notStarted", code: "FORBIDDEN", message, path: via.path, name, commandId: "" });
 }

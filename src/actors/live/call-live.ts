@@ -6,10 +6,11 @@ import type { Endpoint } from "../../tree/node/node.js";
 import { detailsOf } from "../statechart/invocation.js";
 import { requireHost } from "../../tree/statechart/logic.js";
 import type { InvocationAttempt } from "../kind/attempt.js";
-import { messengerOf } from "../kind/messenger.js";
+import { denialOf, messengerOf } from "../kind/messenger.js";
 import type { LiveAnswer } from "./api.js";
 import { checkLiveKind, type LiveKind } from "./live-kind.js";
 import { liveActors } from "./live.js";
+import { SEND } from "./messages.js";
 
 /** The input of `callLive`. */
 export interface CallLiveInput<Machine extends AnyStateMachine = AnyStateMachine> {
@@ -38,9 +39,10 @@ export function callLive<Machine extends AnyStateMachine, Context>(
     const host = requireHost(system);
     const attempt = detailsOf(self) as InvocationAttempt | undefined;
     const options = { ...wait, signal, ...(attempt && { idempotencyKey: hashed(attempt.idempotencyKey) }) };
-    return await liveActors(messengerOf(host)?.node ?? (host as Endpoint))
-      .of(kind)
-      .send(id, event, options);
+    const via = messengerOf(host)?.node ?? (host as Endpoint);
+    const denial = denialOf(host, via, SEND);
+    if (denial !== null) throw denial;
+    return await liveActors(via).of(kind).send(id, event, options);
   });
 }
 

@@ -122,6 +122,8 @@ export class NodeCore {
   routeRefusals: Map<string, RouteRefusal> | null = null;
   /** Null until the node denies a call. */
   deniedCallers: DeniedCallers | null = null;
+  /** The nearest ancestor on this transport with `authorize` or `confine`, as last seen. It may have ended since. */
+  guard: NodeCore | null = null;
   /** Null until a session ends with messages in flight. */
   lostAnswers: LostAnswers | null = null;
   #ownCalls: OwnCalls | null = null;
