@@ -1,7 +1,7 @@
 /** Runs the programs of the tree's guides and of the page on model-based tests, as they are printed. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, inject, onTestFinished, test } from "vitest";
@@ -36,6 +36,16 @@ test("a confined plug-in gets the rejection that the guide prints", async () => 
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/confine.md") });
   expect(stdout).toContain("FORBIDDEN");
   expect(stdout).toBe(blocksOf("guides/confine.md").find(({ language }) => language === "text")?.code);
+});
+
+test("the guide's schema stops the events that a confined child forges, and not those of the node", async () => {
+  const cwd = filesOf("guides/confine.md");
+  copyFileSync(join(import.meta.dirname, "forging-child.mjs"), join(cwd, "main.mjs"));
+  const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", "main.mjs"], { cwd });
+  expect(JSON.parse(stdout)).toEqual({
+    withoutSchema: ["node.child acme", "node.child forged", "node.document forged", "usage 3"],
+    withSchema: ["node.child acme", "usage 3"],
+  });
 });
 
 test("a site sells before NATS is up, head office books that sale, and the site pays a refund", async () => {
