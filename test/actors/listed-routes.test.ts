@@ -56,7 +56,7 @@ const KINDS: Record<string, Run> = {
     await using root = createNode({ path: "mall", transport: memoryTransport(), logger, children });
     await root.start();
     await root.until("SYNCHRONIZED");
-    await use({ send: (event) => machineAt(root, "mall.a").send(event as never), warnings });
+    await use({ send: (event) => machineAt(root, "mall.a").send(event), warnings });
   },
   async live(machine, options, use) {
     const { warnings, logger } = recorder();
