@@ -30,7 +30,7 @@ const END_TO_END = files([
   "test/compat/{released-programs,without-stacks}.test.ts",
   "test/examples/**/*.test.ts",
   "test/nats/app.test.ts",
-  "test/package/{docs-tutorial,git-url,jest,nest,next,tarball,xstate-types}.test.ts",
+  "test/package/{docs-tutorial,git-url,jest,nest,next,tarball,typed-sends,xstate-types}.test.ts",
   "test/postgres/{app,backlog,dead-replicas,orms,tracers}.test.ts",
   "test/tree/supervision/recipes.test.ts",
   "test/web/gateway/page.test.ts",

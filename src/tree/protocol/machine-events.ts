@@ -41,3 +41,6 @@ export const ROUTE_EVENT = "xstate.route";
 export function isReservedType(type: string): boolean {
   return type.startsWith("xstate.") && type !== ROUTE_EVENT;
 }
+
+/** The target of `sendToNode` that means the node which `sendParent` reaches. */
+export const PARENT_TARGET = "..";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { type AnyActorRef, assign, createMachine, enqueueActions } from "xstate";
 import { actorKind, actors } from "../../../src/actors.js";
-import { durableKindNames } from "../../../src/actors/kind/actor-kind.js";
+import { durableKindNames } from "../../../src/actors/kind/declared-kinds.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind, sendToActor } from "../../../src/app.js";
 import { createNode, machineAt, nodeOf, sendToNode } from "../../../src/index.js";

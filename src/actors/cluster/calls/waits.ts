@@ -4,6 +4,7 @@ import { ActorError } from "../../../base/errors.js";
 import { delay } from "../../../base/option-checks.js";
 import { attemptInParts } from "./large-answers.js";
 import type { HostOperation } from "../messages.js";
+import { kindMeantBy } from "../../kind/declared-kinds.js";
 import type { Router } from "./router.js";
 
 /** How long a call without `timeoutMs` waits for the first host of a kind, in milliseconds. */
@@ -53,7 +54,9 @@ class FirstHostDeadline extends Deadline {
 export function unknownKind({ kind }: Router, id: string | null): ActorError {
   const reason =
     "no node of this tree hosts the kind; check its name, and list it in the option actors or call actors(node).host([kind]); for a live kind, pass the kind instead of its name";
-  return new ActorError({ code: "ACTOR_KIND_UNKNOWN", kind, id, reason });
+  const meant = kindMeantBy(kind);
+  const hint = meant === undefined ? "" : `; did you mean ${meant}?`;
+  return new ActorError({ code: "ACTOR_KIND_UNKNOWN", kind, id, reason: reason + hint });
 }
 
 /** Runs a read of a whole kind within the user's options, or the node's `commandTimeoutMs`. */

@@ -1,0 +1,26 @@
+/**
+ * Logs an event of `sendToActor` for which the receiving kind has no transition. The sender checks it, because a receiver
+ * cannot tell a machine from any other caller, and because a newer sender knows the newer machine.
+ */
+import { propertyOf } from "../../base/mishaps.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { machineHostsOfSystems } from "../../tree/node/machine/sending.js";
+import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/unknown-events.js";
+import { hostOf } from "../../tree/statechart/host.js";
+import { type DeclaredKind, kindWithConfig } from "../kind/declared-kinds.js";
+
+/** `args` are those of the sending action. `kind` is undefined if this process does not declare it. */
+export function logIfUnknownTo(kind: DeclaredKind | undefined, event: unknown, args: unknown): void {
+  // A kind that a user has built by hand may have only a name.
+  if (kind?.settings === undefined || kind.settings.events !== undefined) return;
+  const type = propertyOf(event, "type");
+  if (typeof type !== "string" || !isUnknownEvent(kind.machine, type)) return;
+  const system = propertyOf(args, "system") as object;
+  const host = hostOf(system);
+  const core = host && coreOf(host);
+  if (core === undefined) return;
+  const config = propertyOf(propertyOf(propertyOf(args, "self"), "logic"), "config");
+  const sender = machineHostsOfSystems.has(system) ? undefined : kindWithConfig(config);
+  const from = sender === undefined ? core.path : `the kind ${sender.name}`;
+  logUnknownEvent(core, kind.machine, { type, from, to: `the kind ${kind.name}` });
+}
