@@ -1,6 +1,6 @@
 /** A program for the compiler alone: each line after `@ts-expect-error` is a slip that it must reject. */
 export const TYPED_SENDS = `
-import { enqueueActions, setup } from "xstate";
+import { createMachine, enqueueActions, type InputFrom, setup } from "xstate";
 import { machineAt, type MachineAddress, type Node, sendToNode } from "fractal-tree";
 import { actorKind, liveKind, sendToActor, sendToRoom } from "fractal-tree/app";
 
@@ -58,4 +58,23 @@ actorKind(PARENT, machine);
 liveKind(PARENT, machine);
 // @ts-expect-error
 export const other: MachineAddress<BadgeEvent> = PARENT;
+
+// The form that the guide shows for a child's input, with each way to declare a machine.
+type Size = { floors: number };
+const bySetup = setup({ types: { input: {} as Size, context: {} as Size } }).createMachine({ context: ({ input }) => input });
+const byTypes = createMachine({ types: {} as { input: Size; context: Size }, context: ({ input }) => input });
+const byContext = createMachine({ context: ({ input }: { input: Size }) => input });
+const withEvents = setup({ types: { input: {} as Size, events: {} as LiftEvent } }).createMachine({ on: { park: {} } });
+void node.startChild({ id: "a", machine: bySetup, input: { floors: 3 } satisfies InputFrom<typeof bySetup> });
+void node.startChild({ id: "a", machine: byTypes, input: { floors: 3 } satisfies InputFrom<typeof byTypes> });
+void node.startChild({ id: "a", machine: byContext, input: { floors: 3 } satisfies InputFrom<typeof byContext> });
+void node.startChild({ id: "a", machine: withEvents, input: { floors: 3 } satisfies InputFrom<typeof withEvents> });
+// @ts-expect-error
+void node.startChild({ id: "a", machine: bySetup, input: { floors: "3" } satisfies InputFrom<typeof bySetup> });
+// @ts-expect-error
+void node.startChild({ id: "a", machine: byTypes, input: { floor: 3 } satisfies InputFrom<typeof byTypes> });
+// @ts-expect-error
+void node.startChild({ id: "a", machine: byContext, input: {} satisfies InputFrom<typeof byContext> });
+// @ts-expect-error
+void node.startChild({ id: "a", machine: withEvents, input: { floors: "3" } satisfies InputFrom<typeof withEvents> });
 `;
