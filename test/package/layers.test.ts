@@ -67,7 +67,7 @@ const MODULES: Record<string, Record<string, string[]>> = {
   },
   log: { postgres: ["."], raft: ["."], ".": [] },
   tree: {
-    node: ["node/operating", "node/clients", "node/ending", "watch", "statechart"],
+    node: ["node/operating", "node/clients", "node/ending", "watch", "crash"],
     "node/operating": ["node/view"],
     "node/clients": ["node/heartbeat"],
     "node/view": ["node/heartbeat", "node/caller"],
@@ -85,6 +85,7 @@ const MODULES: Record<string, Record<string, string[]>> = {
     "node/core": ["node/options", "session", "calls"],
     "node/options": ["supervision"],
     watch: ["transport"],
+    crash: ["statechart"],
     statechart: ["protocol"],
     supervision: ["transport"],
     calls: ["protocol"],

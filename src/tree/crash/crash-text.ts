@@ -1,7 +1,7 @@
 /** Describes what has crashed a machine. Clients of web services often reject with a record, whose text is `[object Object]`. */
-import { propertyOf, shortened, textOf } from "../../../base/mishaps.js";
-import { isSecretName, redactSecrets } from "../../../base/secrets.js";
-import { isError } from "../../protocol/stored-error.js";
+import { propertyOf, shortened, textOf } from "../../base/mishaps.js";
+import { isSecretName, redactSecrets } from "../../base/secrets.js";
+import { isError } from "../protocol/stored-error.js";
 
 const FIELDS_MAX = 20;
 const FIELD_LENGTH_MAX = 200;

@@ -1,0 +1,124 @@
+/** Finds a crash report in what a user has saved, and checks its form. No error quotes a value, which may be a customer's. */
+import { InvalidOptionError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { isPlainPrototype } from "../../base/realms.js";
+import { type CrashReport, EARLIER_STEPS_MAX, REPORT_DEPTH_MAX } from "../../tree/crash/crash-report.js";
+
+/** About the most characters of a report with the user's stand-ins. */
+const LENGTH_MAX = 1_000_000;
+
+type Check = (value: unknown) => boolean;
+
+const isString: Check = (value) => typeof value === "string";
+const isTime: Check = (value) => typeof value === "number" && !Number.isNaN(new Date(value).getTime());
+const isPresent: Check = (value) => value !== undefined;
+const isStrings = listOf(isString);
+const isIds: Check = (value) => isStrings(value) && propertyOf(value, "length") !== 0;
+const isStep = recordOf({ atMs: isTime, sender: isString, event: isPresent });
+const isEarlier = recordOf({ states: isStrings, context: isPresent, steps: listOf(isStep, EARLIER_STEPS_MAX) });
+
+const FIELDS: Readonly<Record<Exclude<keyof CrashReport, "version">, Check>> = {
+  machine: isString,
+  name: isString,
+  runsAs: oneOf("child", "root", "actor"),
+  error: recordOf({ message: isString }),
+  thrownBy: oneOf("step", "action", "actor", "other"),
+  atMs: isTime,
+  sender: isString,
+  states: (value) => value === null || isStrings(value),
+  history: listOf(isIds),
+  children: listOf(isIds),
+  maxIterations: (value) => Number.isSafeInteger(value) && (value as number) > 0,
+  context: isPresent,
+  event: isPresent,
+  earlier: (value) => value === null || isEarlier(value),
+};
+
+export function badReport(problem: string): InvalidOptionError {
+  return new InvalidOptionError("report", undefined, "a crash report", `but ${problem}`);
+}
+
+/** Accepts a report, the output of `explain --json` or a log line, each also as JSON text. @throws InvalidOptionError */
+export function readReport(given: unknown): CrashReport {
+  const report = reportIn(typeof given === "string" ? parsed(given) : given);
+  const version = propertyOf(report, "version");
+  if (typeof version === "number" && version > 1)
+    throw badReport(`its version is ${version}, and this release reads version 1; upgrade fractal-tree`);
+  if (version !== 1) throw badReport("it has no field version with the value 1");
+  assertBounded(report);
+  for (const [name, isValid] of Object.entries(FIELDS)) {
+    if (!isValid(propertyOf(report, name))) throw badReport(`its field ${name} is missing or damaged`);
+  }
+  const { states, event } = report as CrashReport;
+  if (states === null && propertyOf(event, "type") !== "xstate.init")
+    throw badReport("it has no states, although its event is not the start");
+  return report as CrashReport;
+}
+
+function parsed(text: string): unknown {
+  if (text.length > LENGTH_MAX * 10) throw badReport("it is too large");
+  try {
+    return JSON.parse(text.trim());
+  } catch {
+    throw badReport("this string is not complete JSON; pass the content of the whole file");
+  }
+}
+
+function reportIn(given: unknown): unknown {
+  if (typeof given !== "object" || given === null)
+    throw badReport(`it is ${given === null ? "null" : typeof given}; only a node with revealPayloads makes a report`);
+  if ("version" in given && "thrownBy" in given) return given;
+  const event = propertyOf(given, "event");
+  if (typeof event === "string") return propertyOf(given, "report") ?? missingIn("this log line", "logCrashReports");
+  const facts = propertyOf(given, "facts") ?? given;
+  if ("revealsPayloads" in Object(facts)) return inPayload(propertyOf(facts, "crash") ?? missingIn("this output"));
+  return "kind" in given ? inPayload(given) : given;
+}
+
+function missingIn(source: string, option?: string): never {
+  const options = option === undefined ? "revealPayloads" : `revealPayloads and ${option}`;
+  throw badReport(`${source} has none; the machine must have crashed in a node with ${options}`);
+}
+
+function inPayload(payload: unknown): unknown {
+  const kind = propertyOf(payload, "kind");
+  if (kind === "withheld") throw badReport("the tool has withheld it; let that tool show payloads");
+  if (kind === "cut") throw badReport("the tool has cut it; take it from the log instead");
+  return propertyOf(payload, "value");
+}
+
+/** Needs no recursion, and visits no more than the allowed length. The user's own instances are not looked into. */
+function assertBounded(report: unknown): void {
+  const seen = new Set<object>();
+  const pending: [value: unknown, depth: number][] = [[report, 1]];
+  let length = 0;
+  for (const [value, depth] of pending) {
+    if (typeof value === "string") length += value.length;
+    if (length > LENGTH_MAX) throw badReport("it is too large");
+    if (!isContainer(value) || seen.has(value)) continue;
+    if (depth > REPORT_DEPTH_MAX) throw badReport(`it is nested more than ${REPORT_DEPTH_MAX} levels deep`);
+    if (Array.isArray(value) && value.length > LENGTH_MAX) throw badReport("it is too large");
+    seen.add(value);
+    for (const [name, part] of Object.entries(value)) {
+      length += Array.isArray(value) ? 2 : name.length + 4;
+      pending.push([part, depth + 1]);
+    }
+  }
+}
+
+function isContainer(value: unknown): value is object {
+  if (typeof value !== "object" || value === null) return false;
+  return Array.isArray(value) || isPlainPrototype(Object.getPrototypeOf(value) as object | null);
+}
+
+function oneOf(...values: readonly unknown[]): Check {
+  return (value) => values.includes(value);
+}
+
+function listOf(isItem: Check, lengthMax = Infinity): Check {
+  return (value) => Array.isArray(value) && value.length <= lengthMax && Array.from(value).every(isItem);
+}
+
+function recordOf(fields: Readonly<Record<string, Check>>): Check {
+  return (value) => Object.entries(fields).every(([name, isValid]) => isValid(propertyOf(value, name)));
+}

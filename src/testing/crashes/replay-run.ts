@@ -1,0 +1,141 @@
+/**
+ * Computes a machine's steps as an actor that never starts. So nothing is sent, no timer is set, and no invoked or spawned
+ * actor runs.
+ */
+import {
+  type AnyActor,
+  type AnyActorRef,
+  type AnyActorScope,
+  type AnyEventObject,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  createActor,
+  type ExecutableActionObject,
+  fromTransition,
+  type InspectionEvent,
+} from "xstate";
+import type { OutgoingMessage } from "../../actors/kind/messenger.js";
+import { checkEvent, checkId } from "../../actors/shard/checks.js";
+import { messageOfAction } from "../../actors/statechart/durable-logic.js";
+import type { CrashReport } from "../../tree/crash/crash-report.js";
+import { bindGate, bindHost } from "../../tree/statechart/host.js";
+import { lendParent, NO_PARENT } from "../../tree/statechart/lent-parent.js";
+import { LoopBounds } from "../../tree/statechart/loop-bounds.js";
+import { portOf } from "../../tree/statechart/port.js";
+
+export interface ReplayedStep {
+  readonly atMs: number;
+  readonly event: AnyEventObject;
+}
+
+export class ReplayRun {
+  /** Null before the machine's start. */
+  snapshot: AnyMachineSnapshot | null;
+  /** The user's actions that the latest step has left out. */
+  readonly skippedActions = new Set<string>();
+  readonly #machine: AnyStateMachine;
+  readonly #runsActions: boolean;
+  readonly #bounds: LoopBounds;
+  readonly #scope: AnyActorScope;
+  /** What the actions of the latest step have returned. */
+  readonly #results: unknown[] = [];
+
+  constructor(machine: AnyStateMachine, report: CrashReport, start: AnyMachineSnapshot | null, runsActions: boolean) {
+    this.snapshot = start;
+    this.#machine = machine;
+    this.#runsActions = runsActions;
+    this.#bounds = new LoopBounds({ maxIterations: report.maxIterations, maxChainedEvents: Infinity });
+    const self = this.#newSelf(report);
+    this.#scope = {
+      self,
+      id: self.id,
+      sessionId: self.sessionId,
+      system: self.system,
+      actionExecutor: (action) => this.#execute(action),
+      logger: ignore,
+      defer: ignore,
+      emit: ignore,
+      stopChild: ignore,
+    };
+  }
+
+  /** Takes a step at its recorded date, and waits for its async actions. @throws what crashes the machine */
+  async take({ atMs, event }: ReplayedStep): Promise<void> {
+    if (this.snapshot?.status === "done") return;
+    this.skippedActions.clear();
+    try {
+      this.snapshot = atDate(atMs, () => this.#compute(event));
+      if (this.snapshot.status === "error") throw this.snapshot.error;
+    } catch (thrown) {
+      void Promise.allSettled(this.#results);
+      throw thrown;
+    }
+    await Promise.all(this.#results.splice(0));
+  }
+
+  #compute(event: AnyEventObject): AnyMachineSnapshot {
+    const machine = this.#machine;
+    const before = this.snapshot;
+    if (before === null)
+      return this.#bounds.step(machine, 1, () => machine.getInitialSnapshot(this.#scope, event["input"]));
+    return this.#bounds.step(machine, 0, () => machine.transition(before, event, this.#scope));
+  }
+
+  /** `sendToActor` only computes and checks its message, so it needs no permission. */
+  #execute(action: ExecutableActionObject): void {
+    if (action.exec === undefined || action.type.startsWith("xstate.")) return;
+    const message = messageOfAction(action) as OutgoingMessage | null | undefined;
+    if (message) checkMessage(message);
+    if (message !== undefined) return;
+    if (this.#runsActions) this.#results.push(action.exec(action.info, action.params));
+    else this.skippedActions.add(action.type);
+  }
+
+  #newSelf({ runsAs, children }: CrashReport): AnyActor {
+    const logic = fromTransition(() => null, null);
+    const self: AnyActor = createActor(logic, { inspect: (event) => this.#observe(event) });
+    const { system } = self;
+    if (runsAs !== "root") lendParent(system, this.#machine, runsAs === "actor" ? NO_PARENT : portOf("parent", ignore));
+    bindHost(system, {});
+    bindGate(system, { pass: (_, to, event) => checkMessage({ ...addressOf(to), event }) });
+    self.getSnapshot = (): unknown => this.snapshot;
+    const getNew = system.get.bind(system);
+    system.get = (systemId): AnyActorRef | undefined => {
+      const [id = ""] = children.find((names) => names[1] === systemId) ?? [];
+      return (getNew(systemId) ?? this.snapshot?.children[id]) as AnyActorRef | undefined;
+    };
+    return self;
+  }
+
+  #observe(event: InspectionEvent): void {
+    const loop = this.#bounds.observe(event);
+    if (loop !== null) throw loop;
+  }
+}
+
+function checkMessage({ kind, id, event }: Pick<OutgoingMessage, "kind" | "id" | "event">): void {
+  checkId(id);
+  checkEvent(kind, id, event);
+}
+
+function addressOf(to: string): { readonly kind: string; readonly id: string } {
+  const slash = to.indexOf("/");
+  return { kind: to.slice(0, slash), id: to.slice(slash + 1) };
+}
+
+/** Runs a synchronous function while `Date` stands at that time. */
+function atDate<Result>(atMs: number, run: () => Result): Result {
+  const real = Date;
+  globalThis.Date = new Proxy(real, {
+    get: (_, name): unknown => (name === "now" ? () => atMs : Reflect.get(real, name)),
+    apply: () => new real(atMs).toString(),
+    construct: (_, args, subclass) => Reflect.construct(real, args.length === 0 ? [atMs] : args, subclass) as object,
+  });
+  try {
+    return run();
+  } finally {
+    globalThis.Date = real;
+  }
+}
+
+function ignore(): void {}

@@ -1,0 +1,52 @@
+/** The machines whose crashes are in `frozen-crashes`. Never change what they do with those reports. */
+import { type AnyStateMachine, assign, createMachine, fromPromise, sendParent } from "xstate";
+
+/** Has a value of every type that version 1 of the report encodes. */
+export function newContext() {
+  const shared = { cents: 120 };
+  return {
+    rates: new Map<unknown, unknown>([
+      ["tea", shared],
+      [7, new Set([1n, -0, Number.NaN, undefined])],
+    ]),
+    shared,
+    openedAt: new Date(86_400_000),
+    receipt: [Buffer.from("ok"), new Uint8Array([1, 2]), /^\d+$/u, new URL("https://shop.example/r"), "***"],
+    odd: [Object.assign(Object.create(null) as object, { a: 1 }), { fractal$: 1 }, new RangeError("earlier")],
+    printer: new WeakMap(),
+  };
+}
+
+export function till({ isFixed }: { readonly isFixed: boolean }): AnyStateMachine {
+  const priceOf = (item: unknown): number => {
+    if (item === "cake" && !isFixed) throw new TypeError("no price for cake");
+    return 1;
+  };
+  return createMachine({
+    id: "till",
+    context: ({ input }) => ({ ...newContext(), total: priceOf(input) }),
+    initial: "open",
+    states: {
+      open: {
+        initial: "idle",
+        states: { idle: { on: { begin: "scanning" } }, scanning: {}, last: { type: "history" } },
+        on: { pause: "paused", pay: "paying" },
+      },
+      paused: {
+        on: {
+          scan: {
+            target: "open.last",
+            actions: [sendParent({ type: "scanned" }), assign({ total: ({ event }) => priceOf(event["item"]) })],
+          },
+        },
+      },
+      paying: {
+        invoke: {
+          id: "card",
+          src: fromPromise(async () => Promise.reject(new Error("declined"))),
+          ...(isFixed && { onError: "open" }),
+        },
+      },
+    },
+  });
+}

@@ -1,0 +1,27 @@
+/** Users keep crash reports as fixtures, so every later release must replay those of version 1. */
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { replayCrash } from "../../src/testing/index.js";
+import { newContext, till } from "./crash-machines.js";
+
+const frozen = (name: string): string => readFileSync(new URL(`frozen-crashes/${name}.json`, import.meta.url), "utf8");
+
+test.for([
+  { name: "step", message: "no price for cake", value: { open: "scanning" }, fromOldest: false },
+  { name: "step", message: "no price for cake", value: { open: "scanning" }, fromOldest: true },
+  { name: "start", message: "no price for cake", value: { open: "idle" }, fromOldest: false },
+  { name: "actor", message: "declined", value: { open: "idle" }, fromOldest: false },
+])(
+  "the frozen crash in the $name repeats, and passes after the fix (%#)",
+  async ({ name, message, value, fromOldest }) => {
+    await expect(replayCrash(till({ isFixed: false }), frozen(name), { fromOldest })).rejects.toMatchObject({
+      message: expect.stringContaining(message),
+      name: expect.not.stringContaining("WrongState"),
+    });
+    const after = await replayCrash(till({ isFixed: true }), frozen(name), { fromOldest });
+    const { printer: _, total, ...context } = after.context;
+    const { printer: __, ...expected } = newContext();
+    expect([after.value, total, context]).toEqual([value, 1, expected]);
+    expect(context.rates.get("tea")).toBe(context.shared);
+  },
+);
