@@ -4,6 +4,7 @@ import { assign, createMachine, fromCallback, fromPromise } from "xstate";
 import { actorKind, actors, sendToActor } from "../../src/actors.js";
 import { createNode, type Node, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
+import { replayCrash } from "../../src/testing/index.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { shopCli } from "./run-cli.js";
@@ -69,7 +70,7 @@ const WAIT = { timeoutMs: PATIENCE_MS };
 beforeAll(async () => {
   server = await startNatsServer();
   transport = await connectNats({ servers: server.url, tree: "shop" });
-  shop = createNode({ path: "shop", transport, children: [{ id: "till", machine }] });
+  shop = createNode({ path: "shop", transport, revealPayloads: true, children: [{ id: "till", machine }] });
   await shop.start();
   await shop.until("SYNCHRONIZED", WAIT);
   await actors(shop).host([order, parcel]);
@@ -117,6 +118,7 @@ test("a paused actor is found by doctor, explained and resumed", async () => {
     { status: "ok" },
   ]);
   expect(await cli("actor explain order stuck")).toMatch(/is paused in the state bank[^]*the bank is down[^]*debit/);
+  await expect(replayCrash(machine, await cli("actor explain order stuck --json"))).rejects.toThrow("logCrashReports");
   expect(await cli("actor resume order stuck --discard", 1)).toContain("only a timer or a message can be discarded");
   isBankDown = false;
   expect(await cli("actor resume order stuck")).toBe("order stuck is resumed\n");
@@ -129,6 +131,11 @@ test("resume --discard drops the timer that paused an actor, and a finished acto
   await parcels.create("late");
   await parcels.send("late", { type: "seal" });
   await parcels.until("late", ({ status }) => status === "paused", WAIT);
+  expect(await cli("actor explain parcel late")).toContain("give the output of --json to replayCrash");
+  for (const command of ["actor explain", "explain actor"])
+    await expect(replayCrash(parcel.machine, await cli(`${command} parcel late --json`))).rejects.toThrow(
+      /^out of tape$/,
+    );
   expect(await cli("actor resume parcel late --discard")).toBe(
     "parcel late is resumed, and what paused it is discarded\n",
   );

@@ -1,5 +1,6 @@
 /** The machines whose crashes are in `frozen-crashes`. Never change what they do with those reports. */
 import { type AnyStateMachine, assign, createMachine, fromPromise, sendParent } from "xstate";
+import { eventTimeMs, stepTimeMs } from "../../src/app.js";
 
 /** Has a value of every type that version 1 of the report encodes. */
 export function newContext() {
@@ -24,7 +25,7 @@ export function till({ isFixed }: { readonly isFixed: boolean }): AnyStateMachin
   };
   return createMachine({
     id: "till",
-    context: ({ input }) => ({ ...newContext(), total: priceOf(input) }),
+    context: ({ input }: { readonly input: unknown }) => ({ ...newContext(), total: priceOf(input) }),
     initial: "open",
     states: {
       open: {
@@ -48,5 +49,20 @@ export function till({ isFixed }: { readonly isFixed: boolean }): AnyStateMachin
         },
       },
     },
+  });
+}
+
+/** A durable actor whose timer throws, unless it seems to fire later than its deadline. */
+export function order({ isFixed }: { readonly isFixed: boolean }): AnyStateMachine {
+  const feeOf = ({ context }: { readonly context: { dueAtMs: number } }): number => {
+    if (eventTimeMs() <= context.dueAtMs && !isFixed) throw new TypeError("no fee");
+    return stepTimeMs() - eventTimeMs();
+  };
+  return createMachine({
+    id: "order",
+    context: () => ({ dueAtMs: stepTimeMs() + 5_000, fee: 0 }),
+    initial: "unpaid",
+    states: { unpaid: { after: { 5_000: { target: "late", actions: assign({ fee: feeOf }) } } }, late: {} },
+    on: { pay: { actions: assign({ fee: feeOf }) } },
   });
 }

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { replayCrash } from "../../src/testing/index.js";
-import { newContext, till } from "./crash-machines.js";
+import { newContext, order, till } from "./crash-machines.js";
 
 const frozen = (name: string): string => readFileSync(new URL(`frozen-crashes/${name}.json`, import.meta.url), "utf8");
 
@@ -25,3 +25,13 @@ test.for([
     expect(context.rates.get("tea")).toBe(context.shared);
   },
 );
+
+test("the frozen pause of a durable actor repeats at its timer's deadline, and passes after the fix", async () => {
+  await expect(replayCrash(order({ isFixed: false }), frozen("durable"))).rejects.toThrow(/^no fee$/);
+  const { atMs, eventMs } = JSON.parse(frozen("durable"));
+  expect((await replayCrash(order({ isFixed: true }), frozen("durable"))).context.fee).toBe(atMs - eventMs);
+});
+
+test("the frozen report with a redacted event does not pass", async () => {
+  await expect(replayCrash(order({ isFixed: true }), frozen("redacted"))).rejects.toThrow("lacks the whole of event");
+});

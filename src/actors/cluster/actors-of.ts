@@ -15,6 +15,7 @@ import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
 import { encodeImport } from "../shard/steps/import.js";
+import type { WithCrash } from "../shard/views.js";
 import type { ActorState } from "../state/state.js";
 import type { ActorCalls } from "./calls/actor-calls.js";
 import type {
@@ -113,7 +114,7 @@ export class KindHandle implements ActorsOf {
 
   async get(id: string, options: ActorCallOptions = {}): Promise<ActorView | null> {
     checkCall(id, options, WAIT);
-    return await this.#read("get", id, options);
+    return await this.#read("get", id, NOTHING, options);
   }
 
   async until(id: string, goal: Goal, options: WaitOptions = {}): Promise<ActorView> {
@@ -151,10 +152,23 @@ export class KindHandle implements ActorsOf {
     return await withinWait(router, options, (signal, untilMs) => countActors({ router, signal, untilMs }, query));
   }
 
-  async explain(id: string, options: ActorCallOptions = {}): Promise<ActorExplanation & ActorLocation> {
+  explain(id: string, options: ActorCallOptions = {}): Promise<ActorExplanation & ActorLocation> {
+    return this.#explain(id, NOTHING, options);
+  }
+
+  /** For the tools. It makes the host take the step again that has paused the actor. */
+  static explainWithCrash(
+    handle: ActorsOf,
+    id: string,
+    options: ActorCallOptions,
+  ): Promise<ActorExplanation & ActorLocation & WithCrash> {
+    return (handle as KindHandle).#explain(id, encodePayload(true, "withCrash"), options);
+  }
+
+  async #explain(id: string, data: Payload, options: ActorCallOptions): Promise<ActorExplanation & ActorLocation> {
     checkCall(id, options, WAIT);
     const { router } = this.#client;
-    const explanation = await this.#read<ActorExplanation>("explain", id, options);
+    const explanation = await this.#read<ActorExplanation>("explain", id, data, options);
     const shard = shardOf(id, router.shards);
     return { ...explanation, shard, host: router.ownerOf(shard) ?? "" };
   }
@@ -221,8 +235,8 @@ export class KindHandle implements ActorsOf {
     return this.#call({ operation, id, key, data }, options) as Promise<Value>;
   }
 
-  #read<Value>(operation: ActorOperation, id: string, options: ActorCallOptions): Promise<Value> {
-    return this.#call({ operation, id, key: null, data: NOTHING }, options) as Promise<Value>;
+  #read<Value>(operation: ActorOperation, id: string, data: Payload, options: ActorCallOptions): Promise<Value> {
+    return this.#call({ operation, id, key: null, data }, options) as Promise<Value>;
   }
 
   /** Telemetry sees one call with all its attempts. */

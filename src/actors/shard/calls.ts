@@ -6,13 +6,14 @@ import type { Creation } from "../kind/create-option.js";
 import type { ActorView } from "../kind/views.js";
 import { failureError, type Validated } from "./checks.js";
 import { readStorage, type ShardContext } from "./context.js";
+import { reportOnDemand } from "./steps/crash-report.js";
 import { deletionKey } from "./steps/deletion-key.js";
 import { wasHandled } from "./steps/recent-events.js";
 import type { ActorRecord } from "./steps/record.js";
 import type { Stepper } from "./steps/stepper.js";
 import type { Call, Cause, Change } from "./steps/steps.js";
 import { describePause } from "./steps/supervision.js";
-import { explanationOf, viewOf } from "./views.js";
+import { explanationOf, viewOf, type WithCrash } from "./views.js";
 
 /** The actor that a call is for. */
 export interface Callee {
@@ -134,8 +135,15 @@ async function answerUnapplied(
   call.reject(new ActorError({ code: "ACTOR_KEY_REUSED", kind, id, reason }));
 }
 
-function answerOf({ kind }: ShardContext, { type, key }: Call, record: ActorRecord, change: Change): ActorView {
-  if (type === "explain") return explanationOf(kind, record);
+function explanationFor(context: ShardContext, call: Call, record: ActorRecord): ActorView & WithCrash {
+  const explanation = explanationOf(context.kind, record);
+  const crash = call.argument === true ? reportOnDemand(context, record) : null;
+  return crash === null ? explanation : { ...explanation, crash };
+}
+
+function answerOf(context: ShardContext, call: Call, record: ActorRecord, change: Change): ActorView {
+  const { type, key } = call;
+  if (type === "explain") return explanationFor(context, call, record);
   const view = viewOf(record, change.content);
   const isDuplicate = change.record === undefined;
   if (type === "create" || type === "import") return Object.assign(view, { isDuplicate });

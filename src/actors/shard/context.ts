@@ -11,6 +11,8 @@ import type { Tracing } from "./tracing.js";
 import type { WindDown } from "./invocations/wind-down.js";
 
 export interface ShardContext extends Surroundings, Pick<ShardOptions, "store" | "clock" | "random" | "logger"> {
+  readonly revealPayloads: boolean;
+  readonly logCrashReports: boolean;
   readonly observer: ShardObserver;
   readonly budget: MemoryBudget;
   readonly host: InvocationHost;

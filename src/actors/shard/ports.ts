@@ -120,6 +120,10 @@ export interface ShardOptions extends ShardLimits {
   readonly posts?: PostSource | undefined;
   readonly observer?: ShardObserver;
   readonly tracing?: Tracing | undefined;
+  /** As the node's option. @default false */
+  readonly revealPayloads?: boolean;
+  /** As the node's option. @default false */
+  readonly logCrashReports?: boolean;
   /** The node that ready-made actor logic, such as `callTree`, uses. */
   readonly node?: object;
   /** @default one for this claim alone, as if each claim had a process of its own */

@@ -151,8 +151,9 @@ export class Shard {
     return this.#ask(id, "get", { event: undefined });
   }
 
-  async explain(id: string): Promise<ActorExplanation> {
-    const explanation = await this.#ask<ActorExplanation>(id, "explain", { event: undefined });
+  /** With `withCrash`, the answer may have the field of `WithCrash`. */
+  async explain(id: string, { withCrash = false } = {}): Promise<ActorExplanation> {
+    const explanation = await this.#ask<ActorExplanation>(id, "explain", { event: withCrash });
     const parkedMessages = explanation.parkedMessages + (this.#overflows.get(id)?.size ?? 0);
     const stored = withUndelivered({ ...explanation, parkedMessages }, this.#outbox.undeliveredOf(id));
     const wait = this.#residents.catchUpOf(id)?.explanation;
@@ -268,6 +269,8 @@ export class Shard {
       random,
       logger,
       node,
+      revealPayloads: options.revealPayloads ?? false,
+      logCrashReports: options.logCrashReports ?? false,
       observer: guardObserver(observer),
       host: options.host ?? invocationHost(kind, clock, { boot: `${store.token}`, isLeaving: false, isOver: false }),
       windDown: new WindDown(clock),

@@ -17,6 +17,12 @@ export interface Content {
   readonly output?: unknown;
 }
 
+/** What an explanation gains if a tool asks for it. A host of 0.11.0 ignores that question. */
+export interface WithCrash {
+  /** The JSON of the report of the step that has paused the actor. */
+  readonly crash?: string;
+}
+
 const COPY_BYTES_MAX = 4_096;
 
 /** Copies what the caller of a step is to see, which is cheaper than decoding the snapshot. Undefined if that is needed. */

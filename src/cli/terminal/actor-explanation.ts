@@ -32,6 +32,7 @@ export async function explainActor(here: Visit, kind: string, id: string): Promi
     summary + ignoredNote(found),
     ...found.invocations.map((invocation) => invocationLine(invocation, summary)),
     ...(found.pause === null ? [] : [`to continue: fix the cause, then use ${resume}`]),
+    ...(found.crash === null ? [] : ["to repeat it in a test: give the output of --json to replayCrash"]),
     ...handled.lines,
     ...payloadLines("context", found.context),
     ...payloadLines("output", found.output),

@@ -1,6 +1,7 @@
 /** Readings and actions for durable actors. They need no kind object: charts come from the hosts. */
 import { summaryWithoutWork } from "../../../machines/state/legacy-wording.js";
 import { actors } from "../../actors/cluster/actors.js";
+import { KindHandle } from "../../actors/cluster/actors-of.js";
 import type { ActorsOf, KindInfo } from "../../actors/cluster/api.js";
 import type { ActorCount } from "../../actors/cluster/queries.js";
 import type { ActorPause, ActorRetry, ActorView } from "../../actors/kind/views.js";
@@ -8,6 +9,7 @@ import { WrongStateError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { sourceName } from "../../tree/statechart/describe.js";
 import { activeStates } from "../../tree/statechart/view.js";
+import { crashPayload } from "./actor-crash.js";
 import { ACTOR_FILTER, countOptionsOf } from "./actor-filter.js";
 import { eventText, handledEvents, innermostText, sentText, stateText } from "./charts.js";
 import { EVENT, eventOf } from "./machines.js";
@@ -65,7 +67,7 @@ export const ACTOR_READINGS = {
   /** Events are listed newest first. `failedAtMs` is the time of the latest that reports a failed invocation. */
   actor: reading(ACTOR, async (source, { kind, id }) => {
     const [actor, chart] = await ifHosted(source, kind, (handle) =>
-      Promise.all([handle.explain(id, source.within), handle.describe(source.within)]),
+      Promise.all([KindHandle.explainWithCrash(handle, id, source.within), handle.describe(source.within)]),
     );
     const { status, version, revision, createdAtMs, updatedAtMs, summary, pause, parkedMessages, host, shard } = actor;
     const work = actor.invocations.flatMap(({ handoff }) => handoff ?? []);
@@ -94,6 +96,7 @@ export const ACTOR_READINGS = {
       context: payload(actor.context),
       output: payload(actor.output),
       pause: pause && { ...pause, error: pause.error && shownError(pause.error) },
+      crash: crashPayload(actor.crash),
       timers: actor.timers.map(({ type, dueAtMs, retry }) => ({
         event: eventText(chart, type),
         dueAtMs,

@@ -24,6 +24,7 @@ const FIELDS: Readonly<Record<Exclude<keyof CrashReport, "version">, Check>> = {
   error: recordOf({ message: isString }),
   thrownBy: oneOf("step", "action", "actor", "other"),
   atMs: isTime,
+  eventMs: (value) => value === undefined || isTime(value),
   sender: isString,
   states: (value) => value === null || isStrings(value),
   history: listOf(isIds),
@@ -72,12 +73,19 @@ function reportIn(given: unknown): unknown {
   if (typeof event === "string") return propertyOf(given, "report") ?? missingIn("this log line", "logCrashReports");
   const facts = propertyOf(given, "facts") ?? given;
   if ("revealsPayloads" in Object(facts)) return inPayload(propertyOf(facts, "crash") ?? missingIn("this output"));
+  if ("parkedMessages" in Object(facts)) return inPayload(propertyOf(facts, "crash") ?? missingOfDurableActor());
   return "kind" in given ? inPayload(given) : given;
 }
 
 function missingIn(source: string, option?: string): never {
   const options = option === undefined ? "revealPayloads" : `revealPayloads and ${option}`;
   throw badReport(`${source} has none; the machine must have crashed in a node with ${options}`);
+}
+
+function missingOfDurableActor(): never {
+  const rule =
+    "a host with revealPayloads makes one if the step for a timer or a message has thrown and paused the actor";
+  throw badReport(`this output has none; ${rule}. For an invocation, use logCrashReports and the line actor.paused`);
 }
 
 function inPayload(payload: unknown): unknown {

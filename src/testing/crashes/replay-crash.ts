@@ -8,7 +8,7 @@ import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from "xstate
 import { WrongStateError } from "../../base/errors.js";
 import { propertyOf, shortened } from "../../base/mishaps.js";
 import { flag, known, record } from "../../base/option-checks.js";
-import { type CrashReport, REST_OF_CONTEXT } from "../../tree/crash/crash-report.js";
+import { type CrashReport, REST } from "../../tree/crash/crash-report.js";
 import { messageOf } from "../../tree/crash/make-report.js";
 import { describeMachine, hasTransitionFor } from "../../tree/statechart/describe.js";
 import type { MachineView } from "../../tree/statechart/view.js";
@@ -77,9 +77,9 @@ class Replay {
   }
 
   #lastStep(): { readonly start: RecordedMachine | null; readonly steps: readonly ReplayedStep[] } {
-    const { states, history, children, atMs, event, context } = this.#report;
+    const { states, history, children, atMs, eventMs, event, context } = this.#report;
     const decoder = this.#newDecoder("");
-    const steps = [{ atMs, event: this.#eventOf(decoder, "event", event) }];
+    const steps = [{ atMs, eventMs, event: this.#eventOf(decoder, "event", event) }];
     if (states === null) return { start: null, steps };
     const ids = children.map(([id]) => id as string);
     return { start: { states, history, children: ids, context: decoder.decode("context", context) }, steps };
@@ -100,7 +100,7 @@ class Replay {
 
   #newDecoder(prefix: string): DataDecoder {
     return new DataDecoder((place, why) => {
-      const name = place === `context.${REST_OF_CONTEXT}` ? "the whole of context" : place;
+      const name = place.endsWith(`.${REST}`) ? `the whole of ${place.slice(0, -REST.length - 1)}` : place;
       this.#gaps.add(`${shortened(name.replace(/context|event|steps/, `${prefix}$&`), 200)} (${why})`);
     });
   }

@@ -14,9 +14,11 @@ import {
   fromTransition,
   type InspectionEvent,
 } from "xstate";
+import type { OutgoingTask } from "../../actors/kind/enqueue-action.js";
 import type { OutgoingMessage } from "../../actors/kind/messenger.js";
 import { checkEvent, checkId } from "../../actors/shard/checks.js";
 import { messageOfAction } from "../../actors/statechart/durable-logic.js";
+import { atStepTime } from "../../base/user-context.js";
 import type { CrashReport } from "../../tree/crash/crash-report.js";
 import { bindGate, bindHost } from "../../tree/statechart/host.js";
 import { lendParent, NO_PARENT } from "../../tree/statechart/lent-parent.js";
@@ -25,6 +27,7 @@ import { portOf } from "../../tree/statechart/port.js";
 
 export interface ReplayedStep {
   readonly atMs: number;
+  readonly eventMs?: number | undefined;
   readonly event: AnyEventObject;
 }
 
@@ -35,6 +38,8 @@ export class ReplayRun {
   readonly skippedActions = new Set<string>();
   readonly #machine: AnyStateMachine;
   readonly #runsActions: boolean;
+  /** No action crashes a durable actor, and only a durable actor can use `enqueueTask`. */
+  readonly #canEnqueue: boolean;
   readonly #bounds: LoopBounds;
   readonly #scope: AnyActorScope;
   /** What the actions of the latest step have returned. */
@@ -44,6 +49,7 @@ export class ReplayRun {
     this.snapshot = start;
     this.#machine = machine;
     this.#runsActions = runsActions;
+    this.#canEnqueue = report.runsAs === "actor" && report.thrownBy !== "action";
     this.#bounds = new LoopBounds({ maxIterations: report.maxIterations, maxChainedEvents: Infinity });
     const self = this.#newSelf(report);
     this.#scope = {
@@ -60,11 +66,11 @@ export class ReplayRun {
   }
 
   /** Takes a step at its recorded date, and waits for its async actions. @throws what crashes the machine */
-  async take({ atMs, event }: ReplayedStep): Promise<void> {
+  async take({ atMs, eventMs, event }: ReplayedStep): Promise<void> {
     if (this.snapshot?.status === "done") return;
     this.skippedActions.clear();
     try {
-      this.snapshot = atDate(atMs, () => this.#compute(event));
+      this.snapshot = atDate(atMs, () => atStepTime(atMs, () => this.#compute(event), eventMs));
       if (this.snapshot.status === "error") throw this.snapshot.error;
     } catch (thrown) {
       void Promise.allSettled(this.#results);
@@ -81,14 +87,21 @@ export class ReplayRun {
     return this.#bounds.step(machine, 0, () => machine.transition(before, event, this.#scope));
   }
 
-  /** `sendToActor` only computes and checks its message, so it needs no permission. */
+  /** `sendToActor` and `enqueueTask` only compute and check their message, so they need no permission. */
   #execute(action: ExecutableActionObject): void {
     if (action.exec === undefined || action.type.startsWith("xstate.")) return;
-    const message = messageOfAction(action) as OutgoingMessage | null | undefined;
+    const message = messageOfAction(action) as OutgoingMessage | OutgoingTask | null | undefined;
+    if (message && "prepare" in message) return this.#checkTask(message, action);
     if (message) checkMessage(message);
     if (message !== undefined) return;
     if (this.#runsActions) this.#results.push(action.exec(action.info, action.params));
     else this.skippedActions.add(action.type);
+  }
+
+  /** Outside a durable actor, the action does nothing but throw. */
+  #checkTask(task: OutgoingTask, { exec, info, params }: ExecutableActionObject): void {
+    if (this.#canEnqueue) task.prepare();
+    else exec?.(info, params);
   }
 
   #newSelf({ runsAs, children }: CrashReport): AnyActor {

@@ -23,6 +23,8 @@ export interface CrashReport {
   readonly thrownBy: "step" | "action" | "actor" | "other";
   /** When the crashing step was taken, in milliseconds since 1970. */
   readonly atMs: number;
+  /** What `eventTimeMs` returned in the step of a durable actor, if its event has a time of its own. */
+  readonly eventMs?: number;
   /** Who sent the event. Empty if that is the machine itself, or unknown. */
   readonly sender: string;
   /** The paths of the innermost states before the step. Null for a crash at the start. */
@@ -78,8 +80,8 @@ export type Mark =
   /** Any other value that is not there. A replay cannot notice its use. */
   | readonly [type: "omitted", why: string];
 
-/** The key in a context of which `publicContext` has selected a part. Its value is `omitted`. */
-export const REST_OF_CONTEXT = "…";
+/** The key in a context or an event of which `publicContext` or `history.redact` has left a part. Its value is `omitted`. */
+export const REST = "…";
 
 /** The errors that a report restores exactly, unless they have further fields. */
 export const ERROR_CLASSES: ReadonlyMap<string, ErrorConstructor> = new Map<string, ErrorConstructor>(

@@ -5,7 +5,7 @@ import { redactSecrets } from "../../base/secrets.js";
 import type { CrashCause } from "../statechart/crash-cause.js";
 import { systemIdOf } from "../statechart/system-ids.js";
 import { activeStates, innermostStates } from "../statechart/view.js";
-import { type CrashReport, EARLIER_STEPS_MAX, REPORT_LENGTH_MAX, REST_OF_CONTEXT } from "./crash-report.js";
+import { type CrashReport, EARLIER_STEPS_MAX, REPORT_LENGTH_MAX, REST } from "./crash-report.js";
 import { crashText } from "./crash-text.js";
 import { DataEncoder, markerOf } from "./data-encoder.js";
 
@@ -21,6 +21,8 @@ export interface Crash extends Pick<CrashReport, "name" | "runsAs" | "sender" | 
   /** A report has only the part of a context that this selects, and no input. */
   readonly publicContext: ((context: never) => unknown) | null | undefined;
   readonly cause: CrashCause;
+  /** What `history.redact` leaves of the cause's event, if it removes anything. A report has only this. */
+  readonly redactedEvent?: AnyEventObject | undefined;
   readonly thrown: unknown;
   /** The steps of this run that came directly before the cause, oldest first. The oldest gives only its view. */
   readonly earlier: readonly EarlierStep[];
@@ -50,7 +52,7 @@ function roomIn(report: CrashReport): number {
 }
 
 function withoutData({ machine, name, runsAs, sender, maxIterations, cause, thrown }: Crash): CrashReport {
-  const { before, thrownBy, atMs } = cause;
+  const { before, thrownBy, atMs, eventMs } = cause;
   const history = Object.entries(before?.historyValue ?? {});
   const children = Object.entries<AnyActorRef | undefined>(before?.children ?? {});
   const omitted = markerOf("omitted", "too large");
@@ -62,6 +64,7 @@ function withoutData({ machine, name, runsAs, sender, maxIterations, cause, thro
     error: errorOf(thrown),
     thrownBy,
     atMs,
+    ...(eventMs !== undefined && { eventMs }),
     sender,
     states: before && statesOf(before.value as StateValue),
     history: history.map(([id, states]) => [id, ...states.map((state) => state.id)]),
@@ -93,11 +96,17 @@ function namesOf(id: string, child: AnyActorRef | undefined): string[] {
 }
 
 function withData(report: CrashReport, crash: Crash): CrashReport {
-  const { before, event } = crash.cause;
+  const { before } = crash.cause;
   const encoder = new DataEncoder(roomIn(report) * DATA_SHARE);
   if (before === null) return { ...report, context: null, event: encodeStart(encoder, crash) };
-  const encodedEvent = encoder.encode("event", event);
+  const encodedEvent = encodeEvent(encoder, crash);
   return { ...report, event: encodedEvent, context: encodeContext(encoder, crash, before.context) };
+}
+
+function encodeEvent(encoder: DataEncoder, { cause, redactedEvent }: Crash): unknown {
+  if (redactedEvent === undefined) return encoder.encode("event", cause.event);
+  const rest = { [REST]: markerOf("omitted", "what history.redact leaves out") };
+  return { ...(encoder.encode("event", { ...redactedEvent, type: cause.event.type }) as object), ...rest };
 }
 
 function encodeStart(encoder: DataEncoder, { cause, input, publicContext }: Crash): unknown {
@@ -108,7 +117,7 @@ function encodeStart(encoder: DataEncoder, { cause, input, publicContext }: Cras
 
 function encodeContext(encoder: DataEncoder, { publicContext }: Crash, context: unknown): unknown {
   if (!publicContext) return encoder.encode("context", context);
-  const rest = { [REST_OF_CONTEXT]: markerOf("omitted", "what publicContext leaves out") };
+  const rest = { [REST]: markerOf("omitted", "what publicContext leaves out") };
   try {
     const selected = publicContext(context as never);
     const isRecord = typeof selected === "object" && !Array.isArray(selected);

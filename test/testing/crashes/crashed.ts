@@ -8,6 +8,9 @@ import { PATIENTLY } from "../../support/patience.js";
 
 export const WITH_REPORTS = { revealPayloads: true, logCrashReports: true };
 
+/** The argument of a function in an untyped machine. */
+export type Fields = CrashReport["context"];
+
 export interface CrashOptions {
   readonly input?: unknown;
   readonly machineOptions?: object;

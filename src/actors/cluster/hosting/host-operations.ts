@@ -58,7 +58,7 @@ const APPLY: Readonly<Record<Exclude<ActorOperation, "send" | "createAndSend">, 
   create: (shard, id, { event: input, key, meta }) => shard.create(id, input, key, meta),
   import: (shard, id, { event: snapshot, key, meta }) => shard.import(id, snapshot as Uint8Array, key, meta),
   get: (shard, id) => shard.get(id),
-  explain: (shard, id) => shard.explain(id),
+  explain: (shard, id, { event: withCrash }) => shard.explain(id, { withCrash: withCrash === true }),
   history: (shard, id, { event: request }) =>
     isHistoryRequest(request) ? shard.history(id, request) : Promise.reject(malformed("history")),
   resume: (shard, id, { event: discard, key, meta }) => shard.resume(id, { discard: discard === true }, key, meta),

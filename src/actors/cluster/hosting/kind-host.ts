@@ -169,7 +169,7 @@ export class KindHost {
   #start(claim: ShardStore): Shard {
     const { node, kind, store, router, messages, limits, observer } = this.#options;
     const { core } = router.runtime;
-    const { telemetry } = core.options;
+    const { telemetry, revealPayloads, logCrashReports } = core.options;
     const shard: Shard = new Shard({
       ...limits,
       kind,
@@ -178,6 +178,8 @@ export class KindHost {
       clock: core.options.clock,
       random: core.options.random,
       logger: core.log,
+      revealPayloads,
+      logCrashReports,
       messages: withinGeneration(messages, claim),
       handoffs: handoffPort(node, kind),
       scanWaiting: (visit, signal) => this.#waiting.scan(claim.shard, visit, signal),

@@ -48,7 +48,10 @@ export class PromisedAnswer<Answer> implements Answered {
 /** A caller's request. */
 export class Call {
   readonly type: CallType;
-  /** The input of `create`, the snapshot of `import`, the event of `send` as `Validated`, or whether `resume` discards. */
+  /**
+   * The input of `create`, the snapshot of `import`, the event of `send` as `Validated`, whether `resume` discards, or
+   * whether `explain` adds a crash report.
+   */
   argument: unknown;
   readonly key: string | undefined;
   /** The headers of the caller's trace. */

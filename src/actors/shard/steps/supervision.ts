@@ -8,6 +8,7 @@ import { shortened, toError } from "../../../base/mishaps.js";
 import { reportsCancellation, retryHintsOf, toStoredError } from "../../../tree/protocol/stored-error.js";
 import type { StepFailure } from "../../statechart/step-failure.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
+import { loggedReport } from "./crash-report.js";
 import { nextAttempt } from "./next-attempt.js";
 import type { ActorRecord } from "./record.js";
 import type { Cause } from "./steps.js";
@@ -113,15 +114,13 @@ export function describePause(record: ActorRecord): string {
   return `${record.pause?.reason}; fix the cause, ${retry}${ADVICE.resume}`;
 }
 
-export function reportPause(
-  { kind, logger, observer }: ShardContext,
-  record: ActorRecord,
-  failure?: StepFailure,
-): void {
+export function reportPause(context: ShardContext, record: ActorRecord, failure?: StepFailure): void {
+  const { kind, logger, observer } = context;
   const { id, pause } = record;
   const text = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))} is paused: ${describePause(record)}`;
   const error = failure && { err: loggedErrorOf(failure) };
-  logger.error({ event: "actor.paused", kind: kind.name, id, cause: pause?.cause, ...error }, text);
+  const report = loggedReport(context, record, failure);
+  logger.error({ event: "actor.paused", kind: kind.name, id, cause: pause?.cause, ...error, ...report }, text);
   observer.count?.("pause");
   observer.incident?.(text);
 }
