@@ -1,5 +1,5 @@
 // Turns a node's log at the level trace into events, so that the demo can show the messages that really travel.
-import { EventEmitter, on } from "node:events";
+import { EventEmitter, on, once } from "node:events";
 import { pino } from "pino";
 
 export interface Traced {
@@ -33,8 +33,15 @@ export class Trace {
     return found;
   }
 
+  /** Resolves with the next line `machine.crashed`. */
+  async nextCrash(signal: AbortSignal): Promise<object> {
+    const [line] = (await once(this.#messages, "crash", { signal })) as [object];
+    return line;
+  }
+
   #write(line: string): void {
     const entry = JSON.parse(line) as Traced;
     if (entry.event.startsWith("message.")) this.#messages.emit("message", entry);
+    if (entry.event === "machine.crashed") this.#messages.emit("crash", entry);
   }
 }

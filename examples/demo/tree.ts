@@ -1,9 +1,11 @@
 // The demo's first act: a parent and three child processes, which all run machines. One child is killed three times,
 // and the parent's machine (shop.ts) reacts. The act then shows how heartbeats slow down, and how commands are batched.
+// At its end, it replays the crash of a machine (crash.ts).
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { childProcess, createNode, machineAt, memoryTransport, type Node, type Transport } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
+import { showReplay } from "./crash.js";
 import { shopMachine } from "./shop.js";
 import { Trace, type Traced } from "./trace.js";
 
@@ -51,6 +53,8 @@ async function supervise(
     supervision: { backoff: { baseMs: 500, maxMs: 5_000 } },
     initTimeoutMs: 60_000,
     logger: trace.logger,
+    revealPayloads: true,
+    logCrashReports: true,
   });
   const stopNarrating = [
     shop.on("state.changed", ({ from, state }) => say(`shop: ${from} -> ${state}`)),
@@ -91,7 +95,11 @@ async function supervise(
     console.log();
     await showHeartbeats(trace, say, signal);
     await showBatch(shop, trace, say, signal);
-    console.log("\nOnly that child was restarted, and each order was served. The machine is in examples/demo/shop.ts.");
+    console.log(
+      "\nOnly that child was restarted, and each order was served. The machine is in examples/demo/shop.ts.\n",
+    );
+    for (const stop of stopNarrating.splice(0)) stop();
+    await showReplay(shop, trace, say, signal);
     await sleep(PAUSE_MS, undefined, { signal });
   } finally {
     for (const stop of stopNarrating) stop();

@@ -57,6 +57,7 @@ test("npm run demo restarts a killed child, and then bills through a crash witho
   expect(tree).toMatch(/orders → shop: COORD_READY\n.*shop\.orders: COORD_INIT\n.*COORD_READY SYNCHRONIZED/s);
   expect(tree?.match(/COORD_STATUS SYNCHRONIZED, after \d+ ms/g)).toHaveLength(4);
   expect(tree).toMatch(/COORD_COMMAND reserve, 20 times in [12] batch/);
+  expect(tree).toMatch(/\(till, report\) throws TypeError: Reduce of empty.*\n.*\(fixedTill, report\) passes/);
   expect(billing).toMatch(/kill -9 \d+.*idempotency key: [1-9].*monthly charges +450 +450 +0 +0\n.*Nothing was lost/s);
   expect(output).not.toContain("Warning");
   expect(code).toBe(0);
