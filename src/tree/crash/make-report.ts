@@ -121,7 +121,8 @@ function encodeContext(encoder: DataEncoder, { publicContext }: Crash, context: 
   try {
     const selected = publicContext(context as never);
     const isRecord = typeof selected === "object" && !Array.isArray(selected);
-    return { ...(isRecord && (encoder.encode("context", { ...selected }) as object)), ...rest };
+    if (!isRecord) return rest;
+    return { ...(encoder.encode("context", { ...selected }) as object), ...rest };
   } catch {
     return rest;
   }

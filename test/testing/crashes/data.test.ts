@@ -1,15 +1,16 @@
 /** The data of a crash report: what is encoded comes back exactly, or leaves a trace. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { disclose, payload } from "../../../src/operations/observe/payloads.js";
 import { DataDecoder } from "../../../src/testing/crashes/data-decoder.js";
 import { MARKER } from "../../../src/tree/crash/crash-report.js";
 import { DataEncoder } from "../../../src/tree/crash/data-encoder.js";
+import type { Fields } from "./crashed.js";
 
 function roundTrip(value: unknown, { lengthMax = 60_000, edit = (json: unknown): unknown => json } = {}) {
   const text = JSON.stringify(new DataEncoder(lengthMax).encode("context", value));
   const gaps: string[] = [];
-  const copy = new DataDecoder((place) => gaps.push(place)).decode("context", edit(JSON.parse(text))) as any;
+  const copy = new DataDecoder((place) => gaps.push(place)).decode("context", edit(JSON.parse(text))) as Fields;
   return { text, gaps, copy };
 }
 
@@ -37,7 +38,7 @@ const { data } = fc.letrec((tie) => ({
 }));
 
 /** Tells apart all that a machine could: types, prototypes, order and identity. */
-function shapeOf(value: any, seen: unknown[] = []): unknown {
+function shapeOf(value: Fields, seen: unknown[] = []): unknown {
   if (Object(value) !== value) return [typeof value, Object.is(value, -0) ? "-0" : String(value)];
   if (seen.includes(value)) return ["same", seen.indexOf(value)];
   seen.push(value);
@@ -86,7 +87,7 @@ describe("encoding and decoding", () => {
   });
 
   it("restores cycles", () => {
-    const cart: any = { lines: new Set(), byName: new Map() };
+    const cart: Fields = { lines: new Set(), byName: new Map() };
     cart.lines.add({ cart });
     cart.byName.set("self", cart.byName);
     const { copy, gaps } = roundTrip(cart);
@@ -139,7 +140,7 @@ describe("hidden values", () => {
   });
 
   it("of the option hide are gaps, also within a map", () => {
-    const edit = (json: unknown) => (disclose(payload(json), { hide: ["iban", "value"] }) as any).value;
+    const edit = (json: unknown) => (disclose(payload(json), { hide: ["iban", "value"] }) as Fields).value;
     const { copy, gaps } = roundTrip({ iban: 7, byName: new Map([["iban", 7]]), at: new Date(5) }, { edit });
     expect([copy.at, gaps]).toEqual([new Date(5), ["context.iban", "context.byName.0.iban"]]);
   });

@@ -15,7 +15,7 @@ import {
 import { liveKind, sendToActor, sendToRoom } from "../../../src/app.js";
 import { sendToNode } from "../../../src/index.js";
 import { replayCrash } from "../../../src/testing/index.js";
-import { crashLineOfChild, crashOfChild, crashOfLiveActor, crashOfRoot } from "./crashed.js";
+import { crashLineOfChild, crashOfChild, crashOfLiveActor, crashOfRoot, type Fields } from "./crashed.js";
 
 const GO = [{ type: "go" }];
 const cannotTell = (why: string) => ({ code: "WRONG_STATE", message: expect.stringContaining(why) });
@@ -208,10 +208,10 @@ describe("a replay", () => {
         context: { lines: [] },
         on: {
           scan: {
-            guard: ({ event }: any) => accepts(event.line),
+            guard: ({ event }: Fields) => accepts(event.line),
             actions: assign({ lines: ({ context, event }) => [...context["lines"], event["line"]] }),
           },
-          go: { actions: assign({ total: ({ context }) => context["lines"].map(({ cents }: any) => cents) }) },
+          go: { actions: assign({ total: ({ context }) => context["lines"].map(({ cents }: Fields) => cents) }) },
         },
       });
     const scans = Array.from({ length: 30 }, (_, index) => ({
@@ -236,8 +236,8 @@ describe("a replay", () => {
 });
 
 describe("a replay cannot tell", () => {
-  const withContext = (context: object, read: (context: any) => unknown) =>
-    machineOf({ context, on: { go: { guard: ({ context: given }: any) => read(given) } } });
+  const withContext = (context: object, read: (context: Fields) => unknown) =>
+    machineOf({ context, on: { go: { guard: ({ context: given }: Fields) => read(given) } } });
 
   it("while the throwing action is left out", async () => {
     const machine = machineOf({ on: { go: { actions: () => faultyPrice(false) } } });
@@ -271,7 +271,7 @@ describe("a replay cannot tell", () => {
   it("if publicContext has left out a part, until the test gives the whole context", async () => {
     const till = (isFixed: boolean) =>
       withContext({ room: 12, code: "left-41" }, ({ code }) => code && faultyPrice(isFixed));
-    const machineOptions = { publicContext: ({ room }: any) => ({ room }) };
+    const machineOptions = { publicContext: ({ room }: Fields) => ({ room }) };
     const report = await crashOfChild(till(false), [{ type: "knock" }, ...GO], { machineOptions, input: "left-41" });
     expect(JSON.stringify(report)).not.toContain("left-41");
     await expect(replayCrash(till(false), report)).rejects.toMatchObject(cannotTell("the whole of context"));
