@@ -27,7 +27,7 @@ import { backupLog, type Log, restoreLog, restoreLogs } from "fractal-tree";
 import { actorKind, actorLogNames, actors, fromTask, fromWorkflow, logActors, postgresActors } from "fractal-tree/actors";
 import { connectApp, enqueueTask, linkTasks, sharedApp, startApp } from "fractal-tree/app";
 import { postgresBacklog, postgresLog, postgresTransport } from "fractal-tree/postgres";
-import { runningTask, SkippingClock, testApp } from "fractal-tree/testing";
+import { replayCrash, runningTask, SkippingClock, testApp } from "fractal-tree/testing";
 import { stepType, workflow } from "fractal-tree/workflows";
 import { eventTimeMs, stepTimeMs } from "fractal-tree/actors";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";

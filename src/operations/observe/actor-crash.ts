@@ -7,7 +7,7 @@ export function crashPayload(json: unknown): Payload | null {
   if (typeof json !== "string" || json.length > REPORT_LENGTH_MAX) return null;
   try {
     const report: unknown = JSON.parse(json);
-    return fitsIn(REPORT_DEPTH_MAX, report) ? payload(report, "", 2 * REPORT_LENGTH_MAX) : null;
+    return fitsIn(REPORT_DEPTH_MAX, report) ? payload(report, "", 3 * REPORT_LENGTH_MAX) : null;
   } catch {
     return null;
   }

@@ -28,7 +28,9 @@ const GAPS_SHOWN_MAX = 5;
  *
  * @example
  * ```ts
- * test("the till takes an empty basket", () => replayCrash(till, report));
+ * const { readFileSync } = await import("node:fs");
+ * const till = setup({}).createMachine({ id: "till" });
+ * await replayCrash(till, readFileSync("crash.json", "utf8"));
  * ```
  * @throws WrongStateError if it cannot tell whether the bug is fixed, with the reason; InvalidOptionError
  */
