@@ -87,7 +87,7 @@ const MODULES: Record<string, Record<string, string[]>> = {
     watch: ["transport"],
     crash: ["statechart"],
     statechart: ["protocol"],
-    supervision: ["transport"],
+    supervision: ["transport", "crash"],
     calls: ["protocol"],
     session: ["transport"],
     "transport/postgres": ["transport"],

@@ -116,7 +116,7 @@ class LiveDirectory implements ListedReplicaPort {
     }
   }
 
-  find({ keys, doubted, kinds }: LiveQuestion): LiveListing {
+  find({ keys, doubted, kinds, withReplicas }: LiveQuestion): LiveListing {
     this.#dropSilent();
     this.#callRoll();
     for (const path of doubted) this.#replicas.get(path)?.check();
@@ -129,6 +129,7 @@ class LiveDirectory implements ListedReplicaPort {
       routes: keys.map((key) => routeTo(this.#entries.get(key))),
       hosts: hosts.map(({ path }) => path),
       ...(kinds && { hostsOfKinds: kinds.map(hostsOf) }),
+      ...(withReplicas === true && { replicas: replicas.map(({ path }) => path) }),
       unconfirmed: hosts.filter(({ isUnconfirmed }) => isUnconfirmed).map(({ path }) => path),
       isComplete: isRebuilt && this.core.options.transport.connected && this.#called.size === 0, // LD5
     };

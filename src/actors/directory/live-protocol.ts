@@ -71,6 +71,8 @@ export interface LiveQuestion {
   readonly doubted: readonly string[];
   /** The kinds whose replicas the caller wants to know. */
   readonly kinds?: readonly string[];
+  /** Asks for the listing's `replicas`. */
+  readonly withReplicas?: boolean;
 }
 
 export interface LiveRoute {
@@ -88,6 +90,8 @@ export interface LiveListing {
   readonly unconfirmed: readonly string[];
   /** The replicas that have each of the `kinds`, if the question names any. */
   readonly hostsOfKinds?: readonly (readonly string[])[];
+  /** The `hosts`, and the replicas whose actors have all ended. A root of 0.11.0 does not list them. */
+  readonly replicas?: readonly string[];
   /** While this is false, a null route and a missing host prove nothing. */
   readonly isComplete: boolean;
 }

@@ -1,5 +1,6 @@
 /** Applies the items of one caller to a live actor of this replica. */
 import { decodePayload } from "../../tree/protocol/payload.js";
+import type { Sender } from "../../tree/statechart/step-marks.js";
 import { bytesOf, encodeView } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
 import { failed, type Result, type SendItem, type SendRequest } from "./messages.js";
@@ -10,12 +11,13 @@ import { mustYield, yielded } from "../../base/time/yielding.js";
 export function answerItem(
   actor: LiveActor,
   caller: string,
+  sender: Sender | null,
   { event, number, idempotencyKey }: SendItem,
   roomBytes: number,
 ): Result | Promise<Result> {
   if (event === null) return encodeView(actor, actor.read(), roomBytes);
   try {
-    const view = actor.send(decodePayload(event, "event"), { caller, number, idempotencyKey });
+    const view = actor.send(decodePayload(event, "event"), { caller, number, idempotencyKey }, sender);
     if (view instanceof Promise) return view.then((later) => encodeView(actor, later, roomBytes), failed);
     return encodeView(actor, view, roomBytes);
   } catch (error) {
@@ -27,6 +29,7 @@ export function answerItem(
 export async function answerItems(
   actor: LiveActor,
   { caller, items, stepsMaxMs = Infinity }: Pick<SendRequest, "caller" | "items" | "stepsMaxMs">,
+  sender: Sender | null,
   roomBytes: number,
 ): Promise<readonly Result[]> {
   const results: Result[] = [];
@@ -36,7 +39,7 @@ export async function answerItems(
     if (item.event !== null && mustYield(actor.clock)) await yielded("event");
     if (bytes >= roomBytes || actor.end !== null) break;
     stopwatch.mark(actor.clock.now());
-    const answer = answerItem(actor, caller, item, roomBytes);
+    const answer = answerItem(actor, caller, sender, item, roomBytes);
     const result = answer instanceof Promise ? await answer : answer;
     bytes += bytesOf(result);
     results.push(result);

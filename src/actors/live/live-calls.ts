@@ -8,6 +8,7 @@
 import { LinkedSet } from "../../base/linked-map.js";
 import { runDetached } from "../../base/async-context.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
+import { senderOf } from "../../tree/statechart/step-marks.js";
 import type { LiveRoute } from "../directory/live-protocol.js";
 import { answerItem, answerItems } from "./answer-send.js";
 import type { LiveCallOptions } from "./api.js";
@@ -99,7 +100,8 @@ export class LiveCalls {
     const actor = this.#queues.has(key) ? undefined : this.#actors.get(call);
     if (actor?.answersAtOnce === true) {
       // Queued, it could be overtaken by a later event through the actor's handle.
-      return answerItem(actor, core.boot, { number: ++this.#numbers, event, idempotencyKey }, roomBytesOf(core));
+      const item = { number: ++this.#numbers, event, idempotencyKey };
+      return answerItem(actor, core.boot, senderOf(core.path), item, roomBytesOf(core));
     }
     const name = event === null ? "get" : "send";
     const timeoutMs = options.timeoutMs ?? core.options.commandTimeoutMs;
@@ -157,7 +159,9 @@ export class LiveCalls {
     queue.isLocal = actor !== undefined;
     if (actor !== undefined) {
       const route = { path: core.path, boot: core.boot, serial: actor.serial };
-      return await this.#send(queue, route, (batch) => answerItems(actor, batch, roomBytesOf(core)));
+      return await this.#send(queue, route, (batch) =>
+        answerItems(actor, batch, senderOf(core.path), roomBytesOf(core)),
+      );
     }
     // The root's answer may be older than a call that is made while it is on its way.
     const lastNumber = this.#numbers;

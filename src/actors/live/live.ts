@@ -34,6 +34,7 @@ import {
   WATCH,
   type WatchRequest,
 } from "./messages.js";
+import { senderOf } from "../../tree/statechart/step-marks.js";
 import { outboxOf, ownOutboxOf } from "./outbox.js";
 import { Registrar } from "./registrar.js";
 import type { Broadcast } from "./rooms/feed-items.js";
@@ -211,7 +212,9 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
       if (actor === undefined) return null;
       // An event may wait for a restart, which must not hold up the replica's other calls.
       executor.park(invocation.id);
-      return answerItems(actor, request, roomBytesOf(this.core));
+      const { origin } = invocation;
+      const sender = senderOf(origin === null ? this.core.commander : origin.caller);
+      return answerItems(actor, request, sender, roomBytesOf(this.core));
     });
     handlers.set(WATCH, (input) => {
       const request = checked(input) as WatchRequest;
@@ -263,7 +266,7 @@ class Handle implements LiveHandle {
   }
 
   async send(event: unknown): Promise<LiveView> {
-    const view = this.#actor.send(event, null);
+    const view = this.#actor.send(event, null, senderOf(this.#runtime.core.path));
     return this.#actor.publicView(view instanceof Promise ? await view : view);
   }
 

@@ -1,10 +1,11 @@
 /** Asks all replicas about their live actors. It works from any node or client of the tree, so operators' tools use it too. */
-import { liveAnswers, READ_LIVE } from "../directory/live-protocol.js";
+import { FIND_LIVE, liveAnswers, type LiveListing, READ_LIVE } from "../directory/live-protocol.js";
 import type { DetailQuestion, MachineDetail } from "../../tree/node/machine/operations.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { compareIds } from "../state/names.js";
 import type { ListedLiveActor, LiveCallOptions, LiveCount } from "./api.js";
 import { clientOf, type LiveClient } from "./client.js";
+import { askRoot } from "./locator.js";
 import {
   type Address,
   keyOf,
@@ -35,6 +36,8 @@ export interface LiveListQuery extends Partial<LiveFilter> {
   readonly after?: string;
   readonly limit: number;
 }
+
+const ONE_ATTEMPT_MS = 2_000;
 
 /** Counts the actors of one kind, or of all kinds that have any; sorted by kind. @throws ActorError, WrongStateError */
 export function countLive(
@@ -93,6 +96,38 @@ export function describeLive(
     const detail = await readAt<MachineDetail>(client, route.path, question, signal);
     return detail && { ...detail, replica: route.path };
   });
+}
+
+/**
+ * Asks each replica that has ever run live actors, because the root does not list an actor that has ended at its crash.
+ * A replica that fails or is slow is left out. @throws CommandError, WrongStateError
+ */
+export async function describeCrashedLive(
+  endpoint: Endpoint,
+  address: Address,
+  { signal }: { readonly signal: AbortSignal },
+): Promise<LiveActorDetail[]> {
+  const { runtime } = clientOf(endpoint);
+  const listing = await askRoot<LiveListing>(runtime, FIND_LIVE, { keys: [], doubted: [], withReplicas: true }, signal);
+  const question = { ...address, boot: "", after: 0, withCrash: true };
+  const answers = (listing.replicas ?? listing.hosts).map((path) =>
+    describeLiveAt(endpoint, path, question, { signal }).catch(() => null),
+  );
+  return (await Promise.all(answers)).flatMap((detail) => (detail?.absence === undefined ? [] : [detail]));
+}
+
+/** As `describeLive`, but it asks this replica, and only once. @throws CommandError */
+export async function describeLiveAt(
+  endpoint: Endpoint,
+  replica: string,
+  question: Address & DetailQuestion,
+  { signal }: { readonly signal: AbortSignal },
+): Promise<LiveActorDetail | null> {
+  const { runtime } = clientOf(endpoint);
+  const options = { timeoutMs: ONE_ATTEMPT_MS, signal };
+  const input = { ...question, type: "detail" };
+  const detail = await runtime.caller.call<MachineDetail | null>(replica, READ_LIVE, input, options);
+  return detail && { ...detail, replica };
 }
 
 /** Lists a kind's rooms, the largest first. @throws ActorError, WrongStateError */

@@ -7,14 +7,15 @@ import { read, timeOf } from "./list-page.js";
 import { countText, machineLines } from "./machine-text.js";
 import { type Columns, listOutputOf, printList, printRows, verbOf } from "./subcommands.js";
 import { printLines, toJson } from "./text.js";
-import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
+import { FailureWithFindings, printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = "usage: fractal-tree live kinds | list KIND | explain KIND ID | rooms KIND | members KIND ROOM";
 const HELP = `Shows the live actors of all replicas.
 
   kinds                the kinds that have actors now, with the number in each state
   list KIND            the actors and their replicas, sorted by id
-  explain KIND ID      the actor's state, timers and recent events. Its context needs revealPayloads at the replica
+  explain KIND ID      the actor's state, timers, recent events and last crash, also if that has ended it (exit code 1).
+                       Its context and the crash report (crash.value with --json) need revealPayloads at the replica
   rooms KIND           the 50 largest rooms
   members KIND ROOM    the room's members, sorted by id. Their meta needs revealPayloads at the replicas
 
@@ -75,8 +76,11 @@ export async function live(args: readonly string[]): Promise<number> {
       });
     }
     const actor = await read(here, "liveActor", { kind, id });
-    if (actor === null) throw new WrongStateError(`no replica runs the live actor ${kind} ${id}`);
+    const absence = new WrongStateError(`no replica runs the live actor ${kind} ${id}`);
+    if (actor === null) throw absence;
     const { chart: _, ...facts } = actor;
-    printLines(flags.json === true ? [toJson(facts)] : machineLines(`${kind} ${id} on ${actor.replica}`, facts));
+    const lines = machineLines(`${kind} ${id} on ${actor.replica}`, facts);
+    if (actor.absence !== undefined) throw new FailureWithFindings(absence, lines, facts);
+    printLines(flags.json === true ? [toJson(facts)] : lines);
   });
 }

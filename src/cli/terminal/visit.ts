@@ -26,7 +26,7 @@ import {
 } from "../storage.js";
 import { flagOf, OUTPUT_OPTIONS, type parseOptions, showHelp, TEXT, timeoutOf, UsageError } from "../usage.js";
 import { withCommands } from "./advice.js";
-import { printable, toJson } from "./text.js";
+import { printable, printLines, toJson } from "./text.js";
 
 export const VISIT_OPTIONS = {
   ...CONNECTION_OPTIONS,
@@ -71,6 +71,20 @@ interface Target {
   readonly database: PostgresStateOptions | undefined;
   /** Of an application: its root, and what to check if that root is silent. */
   readonly application?: { readonly root: string; readonly advice: string; readonly isOnNats: boolean };
+}
+
+/** The error of a command that has found something all the same, such as the crash of a machine that is down. */
+export class FailureWithFindings extends Error {
+  /** They go to stdout. */
+  readonly lines: readonly string[];
+  /** With `--json`, the output has these beside `error`. */
+  readonly fields: object;
+
+  constructor(cause: unknown, lines: readonly string[], fields: object) {
+    super(textOf(cause), { cause });
+    this.lines = lines;
+    this.fields = fields;
+  }
 }
 
 /** Returns the exit code. */
@@ -176,7 +190,9 @@ async function openRuns(client: Client, database: Target["database"]): Promise<W
   return workflows(client, { runsMax: 0, state });
 }
 
-function failed(error: unknown, plan: Plan): number {
+function failed(thrown: unknown, plan: Plan): number {
+  const findings = thrown instanceof FailureWithFindings ? thrown : null;
+  const error = findings === null ? thrown : findings.cause;
   const { flags, usage } = plan;
   if (error instanceof UsageError) throw error;
   if (error instanceof InvalidOptionError || error instanceof InvalidPathError)
@@ -190,9 +206,13 @@ function failed(error: unknown, plan: Plan): number {
   const details = redactErrorData(given);
   const message = withCommands(textOf(error)) + adviceFor(codeOf(error), plan);
   const told = handlerCode ? ` (${handlerCode}${details === undefined ? "" : ` ${toJson(details)}`})` : "";
-  if (flags.json === true)
-    console.log(toJson({ error: { code: codeOf(error), message, status, handlerCode, retryable, details } }));
-  else console.error(`fractal-tree: ${printable(message + told)}`);
+  if (flags.json === true) {
+    const shown = { code: codeOf(error), message, status, handlerCode, retryable, details };
+    console.log(toJson({ error: shown, ...findings?.fields }));
+    return 1;
+  }
+  if (findings !== null) printLines(findings.lines);
+  console.error(`fractal-tree: ${printable(message + told)}`);
   return 1;
 }
 

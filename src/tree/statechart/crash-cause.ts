@@ -1,9 +1,12 @@
 /** The step in which a machine has crashed. */
 import type { AnyEventObject, AnyMachineSnapshot } from "xstate";
+import type { Sender } from "./step-marks.js";
 
 export interface CrashCause {
   /** As in a `CrashReport`. */
   readonly thrownBy: "step" | "action" | "actor" | "other";
+  /** Who sent the event, if that is known. */
+  readonly sender?: Sender | null;
   /** Null for a crash at the start. */
   readonly before: AnyMachineSnapshot | null;
   readonly event: AnyEventObject;

@@ -14,6 +14,15 @@ export function revealedData(read: () => unknown, bytesMax: number): unknown {
   }
 }
 
+/** As `revealedData`, for the fields of an event beside its type. Undefined if it has none. */
+export function revealedFields(event: { readonly type: string }, bytesMax: number): unknown {
+  const read = (): unknown => {
+    const { type: _, ...fields } = event;
+    return Object.keys(fields).length === 0 ? undefined : fields;
+  };
+  return revealedData(read, bytesMax);
+}
+
 /** A collection that cannot fit is not copied. A map's keys become fields wherever they can, so that `hide` finds them. */
 function contentsOf(value: unknown, sizeMax: number): object {
   if (types.isSet(value) && value.size <= sizeMax) return [...value];

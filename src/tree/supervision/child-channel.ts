@@ -4,6 +4,7 @@
  *   child → starter   booted(boots) · hello · started · refused(code, message, stack, details) · ended(reason, last failure) · crashed(message, code, stack?)
  *   starter → child   start(order) · stop(timeoutMs, spared)
  *
+ * `refused` and `ended` also carry the evidence of the child's crashed machines, and the next order gives it back.
  * The child speaks first, so that nothing is lost while its program loads.
  */
 import type { LogLevel } from "../../base/logging/logger.js";
@@ -29,14 +30,24 @@ export interface StartOrder extends PortTransportNames {
   readonly data: unknown;
   /** It goes on when its parent's process is gone. */
   readonly outlivesParent: boolean;
+  /** For `inheritEvidence`. A supervisor of 0.11.0 sends none. */
+  readonly evidence?: unknown;
 }
 
 export type FromChild =
   | readonly [tag: string, kind: "booted", boots: readonly string[]]
   | readonly [tag: string, kind: "hello"]
   | readonly [tag: string, kind: "started"]
-  | readonly [tag: string, kind: "refused", code: string, message: string, stack: string, details: unknown]
-  | readonly [tag: string, kind: "ended", reason: string, last: LastFailure]
+  | readonly [
+      tag: string,
+      kind: "refused",
+      code: string,
+      message: string,
+      stack: string,
+      details: unknown,
+      evidence?: unknown,
+    ]
+  | readonly [tag: string, kind: "ended", reason: string, last: LastFailure, evidence?: unknown]
   | readonly [tag: string, kind: "crashed", message: string, code: string, stack?: string];
 
 export type ToChild =

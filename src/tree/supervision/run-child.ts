@@ -16,6 +16,7 @@ import type { Transport } from "../transport/transport.js";
 import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
 import { codeOf, propertyOf, textOf, toError, withCode } from "../../base/mishaps.js";
 import { onceSignal } from "../../base/repeated-signals.js";
+import { evidenceToPass, inheritEvidence } from "../crash/evidence-store.js";
 import type { Spared } from "../protocol/messages.js";
 import { encodePayload } from "../protocol/payload.js";
 import { known, optionsOf } from "./program-options.js";
@@ -106,6 +107,7 @@ export async function runChild(
   const transport = new PortTransport(channel, order);
   const forget = isMainThread ? watchProcess({ channel, transport, life, order }) : () => {};
   if (order.isWithinSingleton === true) runningSingletons.set(order.path, "leading");
+  inheritEvidence(order.path, order.evidence);
   const logger = order.logLevel === undefined ? null : resolveLogger(order.logLevel);
   offerLogger({ path: order.path, transport, timeLimits: order.timeLimits ?? null }, logger);
   const node = await startNode(channel, life, order.path, () => build(contextOf(order, transport, life.signal)));
@@ -212,7 +214,7 @@ async function startNode(
   } catch (error) {
     const isDown = isDependencyDown(error);
     const code = codeOfStart(isDown, codeOf(error));
-    channel.post(fromChild("refused", code, textOf(error), stackOf(error), detailsOf(error)));
+    channel.post(fromChild("refused", code, textOf(error), stackOf(error), detailsOf(error), evidenceToPass(path)));
     process.exitCode = isDown ? EXIT_DEPENDENCY_DOWN : 1;
     return null;
   }
@@ -241,7 +243,7 @@ async function untilEnded(channel: ParentChannel, node: StartableNode): Promise<
   const { kind } = exitOfEnd(reason, { failure: null });
   if (kind === "failed") process.exitCode ??= 1;
   if (kind === "dependencyDown") process.exitCode ??= EXIT_DEPENDENCY_DOWN;
-  channel.post(fromChild("ended", reason, lastFailure()));
+  channel.post(fromChild("ended", reason, lastFailure(), evidenceToPass(node.path)));
 }
 
 interface Watched {

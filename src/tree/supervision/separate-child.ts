@@ -8,8 +8,9 @@ import { inheritedLogger } from "./inherited-settings.js";
 import { givenLevelOf } from "../../base/logging/resolve-logger.js";
 import { FractalTreeError } from "../../base/errors.js";
 import { toError } from "../../base/mishaps.js";
+import { acceptEvidence, evidenceToPass, outdateBelow } from "../crash/evidence-store.js";
 import { lendTransport, type MessagePort } from "../transport/port-transport.js";
-import { asFromChild, EXIT_DEPENDENCY_DOWN, type StartOrder, toChild } from "./child-channel.js";
+import { asFromChild, EXIT_DEPENDENCY_DOWN, type FromChild, type StartOrder, toChild } from "./child-channel.js";
 import { codeOfStart, exitOfEnd } from "./exit.js";
 import { isWithinSingleton } from "./running-singletons.js";
 import type { InnerStartContext, ProcessInfo } from "./spawned.js";
@@ -105,6 +106,7 @@ export function startSeparate(
     const unlisten = child.listen((received) => {
       const message = asFromChild(received);
       if (message === null) return;
+      followEvidence(context, message);
       if (message[1] === "booted") context.booted(message[2]);
       else if (message[1] === "hello") start();
       else if (message[1] === "started") resolve({ exited, stop, kill, release });
@@ -119,6 +121,13 @@ export function startSeparate(
     signal.addEventListener("abort", abort);
     if (signal.aborted) abort(); // SC2
   });
+}
+
+/** The supervisor has the evidence of the child's crashes while the child is down. */
+function followEvidence({ transport, path }: InnerStartContext, message: FromChild): void {
+  if (message[1] === "started") outdateBelow(transport, path);
+  if (message[1] === "refused") acceptEvidence(transport, path, message[6]);
+  if (message[1] === "ended") acceptEvidence(transport, path, message[4]);
 }
 
 function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateStart): StartOrder {
@@ -138,6 +147,7 @@ function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateS
     timeLimits,
     data,
     outlivesParent,
+    evidence: evidenceToPass(path, context.transport),
   };
   return { ...order, isWithinSingleton: isWithinSingleton(path), logLevel: givenLevelOf(inheritedLogger(context)) };
 }
