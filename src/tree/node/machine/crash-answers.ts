@@ -38,7 +38,8 @@ export function answerForCrashed(
   const kept = content.name === MACHINE_DETAIL.command ? evidenceOfAbsent(core, `${core.path}.${target}`) : undefined;
   const question = kept && decodeOrNull(content.input);
   if (kept === undefined || propertyOf(question, "withCrash") !== true) return null;
-  return detailOfCrashed(core, kept, question as DetailQuestion, absence);
+  const detail = detailOfCrashed(core, kept, question as DetailQuestion, absence);
+  return encodePayload(detail, "result").length <= core.maxBodyBytes() ? detail : null;
 }
 
 /** Describes a machine that is not there as it was at its crash. */
