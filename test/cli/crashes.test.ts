@@ -16,6 +16,7 @@ const { crane }: { crane: AnyStateMachine } = await import(new URL("crash-machin
 const CHILD = join(inject("programs"), "test/cli/crash-child.mjs");
 const WAIT = { timeoutMs: PATIENCE_MS };
 const STAYS_DOWN = { childIntensity: 0, cooldownMs: 600_000 };
+const REVEALS = { revealPayloads: true };
 const EVENTS = [{ type: "drop" }, { type: "lift", crate: 7 }];
 
 let server: NatsServer;
@@ -145,12 +146,12 @@ test("a live actor that has ended at its crash is replayed, also after it has st
   const { add, cli, json } = newTree();
   const kind = liveKind("crane", crane);
   const root = await add("yard");
-  const [first, second] = await Promise.all(["a", "b"].map((id) => add(`yard.${id}`, { revealPayloads: true })));
+  const [first, second] = await Promise.all([add("yard.a", REVEALS), add("yard.b", REVEALS)]);
   liveActors(root);
-  await Promise.all([first!.until("SYNCHRONIZED", WAIT), second!.until("SYNCHRONIZED", WAIT)]);
-  const actor = await liveActors(first!).of(kind).start("c1");
+  await Promise.all([first.until("SYNCHRONIZED", WAIT), second.until("SYNCHRONIZED", WAIT)]);
+  const actor = await liveActors(first).of(kind).start("c1");
   for (const event of EVENTS)
-    await liveActors(second!)
+    await liveActors(second)
       .of(kind)
       .send("c1", event)
       .catch(() => {});
@@ -161,7 +162,7 @@ test("a live actor that has ended at its crash is replayed, also after it has st
   await expectCrash(down, "yard.b");
   expect((await cli("live explain crane c1")).stdout).toMatch(/^crane c1 on yard.a is down after a crash\n/);
   expect(await json("live explain crane c2")).toEqual({ code: 1, error: { ...error, message: expect.any(String) } });
-  await liveActors(second!).of(kind).start("c1");
+  await liveActors(second).of(kind).start("c1");
   const up = await json("live explain crane c1");
   expect(up).toMatchObject({ code: 0, status: "active", replica: "yard.b" });
   await expectCrash(up, "yard.b");
@@ -173,7 +174,9 @@ test("the crash of a pool's member is read after its restart", async () => {
   await add("yard.cranes.m1", { machine: crane, revealPayloads: true });
   await crash(root, "yard.cranes.m1");
   await eventually(() => machineAt(root, "yard.cranes.m1").send({ type: "knock" }));
-  await expectCrash(await json("machine explain yard.cranes.m1"));
+  const up = await json("machine explain yard.cranes.m1");
+  expect(up).toMatchObject({ code: 0, status: "active" });
+  await expectCrash(up);
 });
 
 test("a singleton's alias finds its crash while it runs nowhere, and after it has moved", async () => {

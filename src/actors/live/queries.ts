@@ -37,7 +37,13 @@ export interface LiveListQuery extends Partial<LiveFilter> {
   readonly limit: number;
 }
 
-const ONE_ATTEMPT_MS = 2_000;
+/** The bounds of a whole reading. A silent replica may use up only a part of its time. */
+interface Within {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+const ONE_ATTEMPT_MAX_MS = 2_000;
 
 /** Counts the actors of one kind, or of all kinds that have any; sorted by kind. @throws ActorError, WrongStateError */
 export function countLive(
@@ -105,13 +111,18 @@ export function describeLive(
 export async function describeCrashedLive(
   endpoint: Endpoint,
   address: Address,
-  { signal }: { readonly signal: AbortSignal },
+  within: Within,
 ): Promise<LiveActorDetail[]> {
   const { runtime } = clientOf(endpoint);
-  const listing = await askRoot<LiveListing>(runtime, FIND_LIVE, { keys: [], doubted: [], withReplicas: true }, signal);
+  const listing = await askRoot<LiveListing>(
+    runtime,
+    FIND_LIVE,
+    { keys: [], doubted: [], withReplicas: true },
+    within.signal,
+  );
   const question = { ...address, boot: "", after: 0, withCrash: true };
   const answers = (listing.replicas ?? listing.hosts).map((path) =>
-    describeLiveAt(endpoint, path, question, { signal }).catch(() => null),
+    describeLiveAt(endpoint, path, question, within).catch(() => null),
   );
   return (await Promise.all(answers)).flatMap((detail) => (detail?.absence === undefined ? [] : [detail]));
 }
@@ -121,10 +132,10 @@ export async function describeLiveAt(
   endpoint: Endpoint,
   replica: string,
   question: Address & DetailQuestion,
-  { signal }: { readonly signal: AbortSignal },
+  { timeoutMs, signal }: Within,
 ): Promise<LiveActorDetail | null> {
   const { runtime } = clientOf(endpoint);
-  const options = { timeoutMs: ONE_ATTEMPT_MS, signal };
+  const options = { timeoutMs: Math.min(Math.ceil(timeoutMs / 4), ONE_ATTEMPT_MAX_MS), signal };
   const input = { ...question, type: "detail" };
   const detail = await runtime.caller.call<MachineDetail | null>(replica, READ_LIVE, input, options);
   return detail && { ...detail, replica };

@@ -1,4 +1,5 @@
 /** What operators see of one step of a node's machine or of a live actor. */
+import { sendableText } from "../protocol/fields.js";
 import type { MachineView } from "./view.js";
 
 /** An event that the machine processed, and the state after it. */
@@ -16,4 +17,9 @@ export interface StepRecord extends Pick<MachineView, "value" | "status" | "erro
   /** The event's other fields and the context. Only a node with `revealPayloads` sends them, and only small ones. */
   readonly data?: unknown;
   readonly context?: unknown;
+}
+
+/** A child of the machine may send it an event whose type is no string, which then crashes it. */
+export function recordedType(type: unknown): string {
+  return sendableText(String(type));
 }

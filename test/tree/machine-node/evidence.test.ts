@@ -1,9 +1,10 @@
 /** What operators can read of a machine's steps and crashes, and for how long. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { type AnyStateMachine, assign, createMachine, raise, sendTo } from "xstate";
+import { type AnyStateMachine, assign, createMachine, fromCallback, raise, sendTo } from "xstate";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind } from "../../../src/app.js";
 import { createNode, machineAt, memoryTransport, type Node, sendToNode } from "../../../src/index.js";
+import { NodeMachines } from "../../../src/operations/dashboard/inspector/node-machines.js";
 import { readMachine } from "../../../src/operations/observe/machines.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { REPORT_DEPTH_MAX, REPORT_LENGTH_MAX } from "../../../src/tree/crash/crash-report.js";
@@ -24,7 +25,7 @@ function tillNamed(id: string): AnyStateMachine {
     states: { open: { on: { close: "closed" } }, closed: { type: "final" } },
     on: {
       note: { actions: assign({ note: ({ event }) => event["note"] }) },
-      echo: { actions: [raise({ type: "raised" }), sendTo(({ self }) => self, { type: "note", note: "own" })] },
+      echo: { actions: [raise({ type: "raised" }), sendTo(({ self }) => self, { type: "note" })] },
       tell: { actions: sendToNode("shop.till", { type: "note", note: "told" }) },
       jam: { actions: () => JSON.parse("{") },
     },
@@ -44,7 +45,7 @@ async function shop(options: object, transport = memoryTransport()) {
   const send = (type: string, fields = {}, path = "shop.till") => machineAt(root, path).send({ type, ...fields });
   const jam = (path = "shop.till") => expect(send("jam", {}, path)).rejects.toMatchObject({ code: "MACHINE_CRASHED" });
   const absent = (path = "shop.till") =>
-    eventually(() => expect(readMachine(observer.source, path, FRESH)).rejects.toThrow());
+    eventually(() => expect(readMachine(observer.source, path, FRESH)).rejects.toThrow("child"));
   const running = (path = "shop.till") => eventually(() => send("knock", {}, path));
   return { root, transport, observer, lines, read, send, jam, absent, running };
 }
@@ -74,7 +75,7 @@ describe("a step", () => {
       .of(liveKind("till", till, { restart: "transient" }))
       .start("a");
     for (const type of ["note", "jam", "knock", "echo", "jam", "knock"]) await actor.send({ type }).catch(() => {});
-    const { lastCrash } = (await observer.read("liveActor", { kind: "till", id: "a" }))!;
+    const lastCrash = (await observer.read("liveActor", { kind: "till", id: "a" }))?.lastCrash;
     const texts = ["jam from shop", "note", "echo from shop", "knock from shop", "xstate.init"];
     expect(lines.findLast(({ event }) => event === "live.crashed")).toMatchObject({
       state: "open",
@@ -100,7 +101,9 @@ describe("a crash's evidence", () => {
       context: { value: { note: 29 } },
     });
     expect(lastCrash?.events[1]).toMatchObject({ event: "note", from: "shop", data: { value: { note: 29 } } });
-    expect(crash).toMatchObject({ value: { sender: "shop", earlier: { steps: Array(20).fill({ sender: "shop" }) } } });
+    expect(crash).toMatchObject({
+      value: { sender: "shop", earlier: { steps: Array.from({ length: 20 }, () => ({ sender: "shop" })) } },
+    });
     const recentEvents = ["jam from shop", ...Array(9).fill("note from shop")];
     expect(lines.find(({ event }) => event === "machine.crashed")).toMatchObject({ state: "open", recentEvents });
   });
@@ -114,6 +117,15 @@ describe("a crash's evidence", () => {
     await absent();
     const { lastCrash } = await read();
     expect([lastCrash?.event, lastCrash?.events[0]?.from, lastCrash?.error]).toEqual(["mail", "shop", "no stamp"]);
+  });
+
+  it("is kept for an event without a type", async () => {
+    const src = fromCallback(({ sendBack }) => sendBack({} as never));
+    const machine = createMachine({ initial: "a", states: { a: { on: { go: "b" } }, b: { invoke: { src } } } });
+    const { read, send, absent } = await shop({ children: [{ id: "till", machine }], supervision: STAYS_DOWN });
+    await send("go").catch(() => {});
+    await absent();
+    expect((await read()).lastCrash).toMatchObject({ event: "undefined", state: "b" });
   });
 
   it("answers only a question that asks for it", async () => {
@@ -135,7 +147,7 @@ describe("a crash's evidence", () => {
     expect(await read()).toMatchObject({ status: "active", lastCrash: { event: "jam" } });
     await send("close");
     await absent();
-    await expect(read()).rejects.toThrow();
+    await expect(read()).rejects.toThrow("child till");
   });
 
   it("outlives the parent", async () => {
@@ -181,6 +193,26 @@ describe("a crash's evidence", () => {
     const paths = Array.from({ length: 103 }, (_, index) => `shop.t${index}`);
     for (const path of paths) await root.startChild({ id: path.slice(5) }).then(() => jam(path));
     expect(paths.filter((path) => keptEvidence(transport, path) === undefined)).toEqual(paths.slice(0, 3));
+  });
+
+  it("gives the inspector each crash between two rounds once", async () => {
+    const { observer, jam, running } = await withTill();
+    const machines = new NodeMachines(observer.source, false);
+    const round = async () => (await machines.read(["shop.till"]))[0]?.steps.map(({ snapshot }) => snapshot.status);
+    await round();
+    for (const crashes of [2, 1]) {
+      for (let count = 0; count < crashes; count++) await jam().then(() => running());
+      expect(await round()).toEqual(Array.from({ length: crashes }, () => ["error", "active", "active"]).flat());
+    }
+    expect(await round()).toEqual([]);
+  });
+
+  it("lacks data that is too deep for it", async () => {
+    const { read, send, running } = await withTill({ revealPayloads: true });
+    const deep = JSON.parse(`${"[".repeat(124)}${"]".repeat(124)}`);
+    await expect(send("jam", { deep })).rejects.toMatchObject({ code: "MACHINE_CRASHED" });
+    await running();
+    expect((await read()).lastCrash).toMatchObject({ event: "jam", context: null });
   });
 
   it("fits into small messages", async () => {

@@ -159,7 +159,7 @@ describe("the recent steps", () => {
     const steps = new RecentSteps(3, keepsEvents);
     for (let n = 1; n <= count; n++) {
       const view = { value: { on: n < 4 ? "low" : "high" }, context: { n }, status: "active", tags: [] } as const;
-      steps.add({ event: { type: "set", n }, view, isChange: true }, 1_000 * n);
+      steps.add({ event: { type: "set", n }, view, isChange: true, isIgnored: false, sender: null }, 1_000 * n);
     }
     return steps;
   }

@@ -10,7 +10,7 @@ import { sendableText } from "../../protocol/fields.js";
 import type { MachineChart } from "../../statechart/describe.js";
 import { revealedData, revealedFields } from "../../statechart/revealed-data.js";
 import { recordedMarks } from "../../statechart/step-marks.js";
-import type { StepRecord } from "../../statechart/step-record.js";
+import { recordedType, type StepRecord } from "../../statechart/step-record.js";
 import { activeStates, innermostStates } from "../../statechart/view.js";
 import type { NodeCore } from "../core/core.js";
 import { fittingLast } from "../operating/fitting.js";
@@ -42,8 +42,17 @@ const LOGGED_EVENTS_MAX = 10;
 const LOGGED_EVENTS_BYTES_MAX = 700;
 const LOGGED_NAME_LENGTH_MAX = 80;
 
-/** Keeps the crash's evidence, and returns the fields for its log line. */
-export function recordCrash(core: NodeCore, crash: RecordedCrash): CrashFields {
+/** Keeps the crash's evidence, and returns the fields for its log line. It never throws, because the restart must follow. */
+export function recordCrash(core: NodeCore, describe: () => RecordedCrash): CrashFields | null {
+  try {
+    return record(core, describe());
+  } catch (error) {
+    core.complain("keeping the evidence of a crash", error);
+    return null;
+  }
+}
+
+function record(core: NodeCore, crash: RecordedCrash): CrashFields {
   const { revealPayloads, logCrashReports } = core.options;
   const report = revealPayloads ? makeReport({ ...crash, sender: crash.cause.sender?.name ?? "" }) : null;
   const json = report && JSON.stringify(report);
@@ -63,7 +72,7 @@ function crashingStep({ options }: NodeCore, { steps, cause, thrown, readContext
   const step = {
     number,
     atMs,
-    type: sendableText(String(cause.event.type)),
+    type: recordedType(cause.event.type),
     value,
     status: "error",
     error: sendableText(crashText(thrown)),
@@ -90,11 +99,7 @@ function keepRun(core: NodeCore, crash: RecordedCrash, steps: readonly StepRecor
   try {
     keep(steps);
   } catch {
-    try {
-      keep(steps.map(({ data: _data, context: _context, ...step }) => step));
-    } catch (error) {
-      core.complain("keeping the evidence of a crash", error);
-    }
+    keep(steps.map(({ data: _data, context: _context, ...step }) => step));
   }
 }
 
