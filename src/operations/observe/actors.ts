@@ -9,7 +9,7 @@ import { WrongStateError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { sourceName } from "../../tree/statechart/describe.js";
 import { activeStates } from "../../tree/statechart/view.js";
-import { crashPayload } from "./actor-crash.js";
+import { reportPayloadOf } from "./crashes.js";
 import { ACTOR_FILTER, countOptionsOf } from "./actor-filter.js";
 import { eventText, handledEvents, innermostText, sentText, stateText } from "./charts.js";
 import { EVENT, eventOf } from "./machines.js";
@@ -96,7 +96,7 @@ export const ACTOR_READINGS = {
       context: payload(actor.context),
       output: payload(actor.output),
       pause: pause && { ...pause, error: pause.error && shownError(pause.error) },
-      crash: crashPayload(actor.crash),
+      crash: reportPayloadOf({ report: actor.crash }),
       timers: actor.timers.map(({ type, dueAtMs, retry }) => ({
         event: eventText(chart, type),
         dueAtMs,

@@ -23,7 +23,7 @@ export function crashedAtMsOf(detail: MachineDetail): number {
   return run === undefined ? -Infinity : crashingStepOf(run).atMs;
 }
 
-export function reportPayloadOf({ report }: MachineDetail): Payload | null {
+export function reportPayloadOf({ report }: { readonly report?: unknown }): Payload | null {
   return payload(parseReport(report), "", SHOWN_REPORT_LENGTH_MAX);
 }
 

@@ -41,3 +41,6 @@ export const ROUTE_EVENT = "xstate.route";
 export function isReservedType(type: string): boolean {
   return type.startsWith("xstate.") && type !== ROUTE_EVENT;
 }
+
+/** Begins the reason of a node that has failed because of its machine. Incidents have only that text, in every release. */
+export const CRASHED = "the machine crashed: ";

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from "vitest";
 import { type AnyStateMachine, assign, createMachine, fromPromise, raise, sendParent, sendTo } from "xstate";
 import { actors } from "../../../src/actors.js";
 import { actorKind, enqueueTask, eventTimeMs, operation, sendToActor, stepTimeMs, task } from "../../../src/app.js";
-import { crashPayload } from "../../../src/operations/observe/actor-crash.js";
+import { reportPayloadOf } from "../../../src/operations/observe/crashes.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import type { PayloadPolicy } from "../../../src/operations/observe/payloads.js";
 import { replayCrash, testApp } from "../../../src/testing/index.js";
@@ -192,5 +192,5 @@ it.each([crashOfChild, crashOfLiveActor])(
 
 it("the tools drop a host's report that is cut, too long or too deep", () => {
   const reports = ['{"version":', JSON.stringify("x".repeat(70_000)), "[".repeat(20_000) + "]".repeat(20_000), 7];
-  expect(reports.map(crashPayload)).toEqual([null, null, null, null]);
+  expect(reports.map((report) => reportPayloadOf({ report }))).toEqual([null, null, null, null]);
 });

@@ -2,6 +2,7 @@
 import "./actor.css";
 import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
+import { DownloadReport } from "../parts/crash-report.js";
 import { forOperator } from "../format.js";
 import { ActionButton } from "../parts/action.js";
 import { Card, Facts, Heading, NodeLink, TableCard, Time } from "../parts/layout.js";
@@ -32,6 +33,7 @@ export function ActorScreen({ id, query: { kind = "" } }: Route) {
           </>
         }
       >
+        <DownloadReport of={actor?.crash} name={`${kind}.${id}`} />
         {actor?.pause && <ResumeButton of={actor} pause={actor.pause} />}
         {actor && <SendEvent to={{ kind: actor.kind, id: actor.id }} of={actor} />}
       </Heading>

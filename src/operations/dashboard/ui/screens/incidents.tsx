@@ -1,6 +1,7 @@
 /** What went wrong in the tree and what was done to it, on one time axis. */
 import "./incidents.css";
 import type { Incident, IncidentKind } from "../../../../tree/protocol/incident.js";
+import { CRASHED } from "../../../../tree/protocol/machine-events.js";
 import { useReading } from "../api.js";
 import { time } from "../format.js";
 import { Choice, Filter } from "../parts/controls.js";
@@ -126,14 +127,23 @@ function ticksOf({ fromMs, toMs }: { fromMs: number; toMs: number }, countMax: n
 
 function Chosen({ incident }: { incident: Incident | undefined }) {
   if (incident === undefined) return <Notice tone="plain">The root no longer remembers the chosen incident.</Notice>;
-  const { kind, path, atMs, text } = incident;
+  const { kind, path, atMs } = incident;
   return (
     <Notice tone={TONES[kind]}>
       <b>
         {titled(kind)} at {path}
       </b>
-      , {new Date(atMs).toISOString()}: {text}
+      , {new Date(atMs).toISOString()}: <Text of={incident} />
     </Notice>
+  );
+}
+
+function Text({ of: { kind, path, text } }: { of: Incident }) {
+  if (kind === "action" || !text.includes(CRASHED)) return <>{text}</>;
+  return (
+    <>
+      {text} <a href={href("machine", path, { show: "crash" })}>Open the last crash</a>
+    </>
   );
 }
 
@@ -153,7 +163,7 @@ function List({ incidents }: { incidents: readonly Incident[] }) {
         ),
         Kind: ({ kind }) => <Badge tone={TONES[kind]}>{titled(kind)}</Badge>,
         Node: ({ path }) => <NodeLink path={path} />,
-        "What happened": ({ text }) => text,
+        "What happened": (incident) => <Text of={incident} />,
         By: ({ by, caller }) => <span title={caller}>{by}</span>,
       }}
     />

@@ -102,7 +102,7 @@ export function LiveActorScreen({ id, query: { kind = "" } }: Route) {
           value === null ? (
             <Notice tone="warning">No replica runs this live actor now. It will appear here when it starts.</Notice>
           ) : (
-            <MachineDetails of={value} isLive />
+            <MachineDetails of={value} name={`${kind}.${id}`} isLive />
           )
         }
       </Loaded>
