@@ -27,7 +27,7 @@ function filesOf(page: string): string {
 
 test("a child without a machine is added, gets its document and reports it", async () => {
   const args = ["--import", "tsx", "tenants.ts"];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/supervision.md") });
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/child-processes.md") });
   expect(stdout).toBe("acme { applied: { quota: 5 } }\n");
 });
 
