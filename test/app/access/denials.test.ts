@@ -1,6 +1,6 @@
 /** What a node logs of the calls that it denies, and the path that its rule sees for a singleton. */
 import { expect, it } from "vitest";
-import { createClient, nodeOperations, type PassingCall } from "../../../src/index.js";
+import { createClient, createNode, memoryTransport, nodeOperations, type PassingCall } from "../../../src/index.js";
 import { range } from "../../actors/cluster/kit.js";
 import { nodeChild, Shop } from "./shop.js";
 
@@ -9,7 +9,7 @@ const codeOf = (call: Promise<unknown>) => call.catch((error: { code: string }) 
 it("logs each denied caller once a minute, and at most 20 callers", async () => {
   const shop = new Shop({ authorize: () => false });
   await shop.replica("home");
-  const clients = range(25).map((n) => createClient({ root: "shop", name: "intern", ...shop.process(`c${n}`) }));
+  const clients = range(25).map((n) => createClient({ root: "shop", name: `c${n}`, ...shop.process(`c${n}`) }));
   const refund = (callers: typeof clients) =>
     shop.settle(Promise.all(callers.map((each) => codeOf(each.call("shop", "refund")))));
   const [first] = clients as [(typeof clients)[number]];
@@ -21,6 +21,21 @@ it("logs each denied caller once a minute, and at most 20 callers", async () => 
   await shop.world.run(60_000);
   await refund([first]);
   expect(shop.logged("call.forbidden").slice(20)).toEqual([line]);
+});
+
+it("counts the connections of a client as one caller, and names the operation in the message", async () => {
+  const transport = memoryTransport();
+  const messages: string[] = [];
+  const info = ({ event }: { event?: unknown }, message: string) =>
+    void (event === "call.forbidden" && messages.push(message));
+  const logger = { debug() {}, info, warn() {}, error() {} };
+  await using root = createNode({ path: "shop", transport, logger, authorize: () => false });
+  await root.start();
+  for (const name of [...range(25).map(() => "cron"), "intern"]) {
+    await using client = createClient({ root: "shop", name, transport });
+    await expect(client.call("shop", "refund")).rejects.toMatchObject({ code: "FORBIDDEN" });
+  }
+  expect(messages).toEqual([expect.stringMatching(/cron.*"refund"/), expect.stringMatching(/intern.*"refund"/)]);
 });
 
 it("logs an action that a node without a rule denies", async () => {

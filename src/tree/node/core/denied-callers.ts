@@ -1,4 +1,6 @@
 /** Bounds the log lines about denied calls, because many callers can be denied at once, each of them in a loop. */
+import { CLIENTS_ID, clientName } from "../../protocol/client-path.js";
+
 const INTERVAL_MS = 60_000;
 const CALLERS_MAX = 20;
 
@@ -12,8 +14,15 @@ export class DeniedCallers {
       this.#sinceMs = nowMs;
       this.#logged.clear();
     }
-    if (this.#logged.has(caller) || this.#logged.size >= CALLERS_MAX) return false;
-    this.#logged.add(caller);
+    const key = keyOf(caller);
+    if (this.#logged.has(key) || this.#logged.size >= CALLERS_MAX) return false;
+    this.#logged.add(key);
     return true;
   }
+}
+
+/** A client counts by its name, because each of its connections has a new path. */
+function keyOf(caller: string | null): string | null {
+  const name = clientName(caller);
+  return name === null ? caller : `${CLIENTS_ID}.${name}`;
 }

@@ -29,8 +29,9 @@ export function refusalBy(core: NodeCore, call: PassingCall): Outcome | null {
 /** An operator need not rely on the caller to report a denial. The level is info, because it shows a rule at work. */
 export function logDenial(core: NodeCore, { caller, path: target, name }: PassingCall, message: string): void {
   core.deniedCallers ??= new DeniedCallers();
-  if (core.deniedCallers.admit(caller, core.now()))
-    core.log.info({ event: "call.forbidden", path: core.path, caller, target, name }, message);
+  if (!core.deniedCallers.admit(caller, core.now())) return;
+  const fields = { event: "call.forbidden", path: core.path, caller, target, name } as const;
+  core.log.info(fields, `${message} (operation ${JSON.stringify(name)})`);
 }
 
 /** Ancestors may do everything below them. */
