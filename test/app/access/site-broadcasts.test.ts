@@ -50,6 +50,15 @@ it.each(["site", "replica"])("passes the site's own rule in order, if the %s use
   expect(shop.logged("live.broadcastLost")).toEqual([]);
 });
 
+it("logs each lost broadcast of a confined site", async () => {
+  const { shop, heard, join, broadcast } = await start({ confine: () => ({}) }, {});
+  await join();
+  await broadcast(1, 2);
+  expect(heard).toEqual([]);
+  const lost = { path: "shop.site", err: { code: "FORBIDDEN" } };
+  expect(shop.logged("live.broadcastLost")).toMatchObject([lost, lost]);
+});
+
 it("follows a root's rule that changes", async () => {
   let isOpen = true;
   const { shop, heard, join, broadcast } = await start(

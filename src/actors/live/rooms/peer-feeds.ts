@@ -95,13 +95,16 @@ export class PeerFeeds {
 
   /**
    * Asks the root for replicas if no replica and no member is known. A rule may have kept a later replica from calling here.
-   * Returns null if there is no need or no parent to ask. It never rejects.
+   * Returns null if there is no need or no parent to ask. It never rejects, but resolves with the error if `confine`
+   * forbids the question.
    */
-  lookForReplicas(): Promise<void> | null {
+  lookForReplicas(): Promise<unknown> | null {
     const { core, runtime } = this.#port.client;
     const isCutOff = runtime.uplink?.isOpen === false || !core.options.transport.connected;
     if (isCutOff || !this.#port.presence.isEmpty || this.#replicas.length > 0) return null;
-    const followed = this.#followReplicas().catch(() => {});
+    const followed = this.#followReplicas().catch((error: unknown) =>
+      codeOf(error) === "FORBIDDEN" ? error : undefined,
+    );
     return atMost(core.options.clock, LOOK_WAIT_MS, followed);
   }
 

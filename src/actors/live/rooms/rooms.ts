@@ -111,10 +111,11 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
     let relayed: Promise<void> | undefined;
     await this.inOrder(async () => {
       const outcome: unknown = validated instanceof Promise ? await validated : validated;
-      if (looked !== null) await looked;
+      const denial = looked === null ? undefined : await looked;
       this.#countWaiting(-bytes);
       if (typeof outcome === "string") throw liveError(subject, "ACTOR_INVALID_EVENT", outcome);
       if (this.feed.hasEnded || this.core.isOver) throw roomsEnded(this.core);
+      if (denial instanceof Error && !this.feed.hasFollowers) throw denial;
       if (this.#siteRelay !== null && this.#peers.isOneSided) {
         // The next call need not wait for the answer, so that broadcasts travel in batches.
         relayed = this.#siteRelay.broadcast(item, bytes); // SRL1
