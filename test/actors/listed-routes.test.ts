@@ -78,7 +78,7 @@ describe.runIf(XSTATE_HAS.routes).each(Object.entries(KINDS))("a %s machine", (_
   it.each([naming, hiding])("takes only listed routes from callers, and all of its own ($id)", (machine) =>
     run(machine, { routes: ["help"] }, async ({ send, warnings }) => {
       await expect(send(routeTo("vault"))).rejects.toThrow("does not list the state");
-      await expect(send({ type: "xstate.route", to: ["#help"] })).rejects.toThrow("does not list the state");
+      await expect(send({ type: "xstate.route", to: ["#help"] })).rejects.toThrow(/does not list the state.*"#help"/);
       expect(await send(routeTo("help"))).toMatchObject({ value: "help" });
       expect(await send({ type: "pin" })).toMatchObject({ value: "vault" });
       expect(warnings).toEqual([]);

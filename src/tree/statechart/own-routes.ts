@@ -24,7 +24,8 @@ export function routeProblem(machine: AnyStateMachine, event: EventObject, route
   if (problem !== null || routes === undefined) return problem;
   const to = propertyOf(event, "to");
   if (routes.some((id) => to === `#${id}`)) return null;
-  return "the machine's option routes does not list the state in the event's `to`";
+  const allowed = routes.map((id) => `"#${id}"`).join(", ");
+  return `the machine's option routes does not list the state in the event's \`to\`; it allows ${allowed}`;
 }
 
 /** Returns why callers may send this machine no route at all, or null if they may send some. */
