@@ -1,7 +1,14 @@
 /** `startChild` with `ifExists: "use"`, for children that run machines and children that a machine lists. */
 import { expect, it } from "vitest";
 import { assign, createMachine } from "xstate";
-import { createNode, machineAt, memoryTransport, type Node, type NodeFactory } from "../../../src/index.js";
+import {
+  createNode,
+  DependencyDownError,
+  machineAt,
+  memoryTransport,
+  type Node,
+  type NodeFactory,
+} from "../../../src/index.js";
 import { gate } from "../node/kit.js";
 import { puppet } from "./stage.js";
 
@@ -60,6 +67,46 @@ it("runs a machine that finishes in its first step once for all callers", async 
   await using all = await openShop();
   await Promise.all([1, 2, 3].map(() => all.shop.startChild({ id: "ada", args: "paid" }, USE)));
   expect(all.inputs).toEqual(["paid"]);
+});
+
+function brokenCart(error: Error = new Error("no price list")) {
+  const prices = { isMissing: true };
+  const entry = (): void => {
+    if (prices.isMissing) throw error;
+  };
+  return { prices, machine: createMachine({ entry }) };
+}
+
+const NO_PRICES = { code: "CHILD_NOT_STARTED", reason: expect.stringContaining("no price list") };
+
+it.each([
+  ["has a cooldown", { cooldownMs: 5 }, {}],
+  ["is temporary", {}, { restart: "temporary" }],
+])("rejects with the cause while a child that %s crashes in its first step", async (_, ofParent, ofChild) => {
+  const { prices, machine } = brokenCart();
+  const supervision = { template: { machine, ...ofChild }, backoff: { baseMs: 1 }, ...ofParent };
+  await using all = await openShop({ supervision });
+  const use = () => all.shop.startChild({ id: "ada" }, USE).catch((error: unknown) => error);
+  for (let round = 0; round < 8; round++)
+    expect(await Promise.all([use(), use()])).toMatchObject([NO_PRICES, NO_PRICES]);
+  prices.isMissing = false;
+  expect(await use()).toMatchObject({ state: "running" });
+  expect((await all.ada.get()).status).toBe("active");
+});
+
+it("rejects for a child that finds a dependency down in its first step", async () => {
+  const { machine } = brokenCart(new DependencyDownError("no price list"));
+  await using all = await openShop({ supervision: { template: { machine } } });
+  await expect(all.shop.startChild({ id: "ada" }, USE)).rejects.toMatchObject(NO_PRICES);
+});
+
+it("rejects where a plain startChild of the same start resolves", async () => {
+  await using all = await openShop({ supervision: { template: { machine: brokenCart().machine }, cooldownMs: 5 } });
+  const outcomes = await Promise.allSettled([
+    all.shop.startChild({ id: "ada" }),
+    all.shop.startChild({ id: "ada" }, USE),
+  ]);
+  expect(outcomes).toMatchObject([{ status: "fulfilled" }, { reason: NO_PRICES }]);
 });
 
 it("does not use a child whose stop hooks run", async () => {

@@ -8,11 +8,12 @@
  * SOU1. A caller that gives up ends only its own wait, and starts nothing afterwards.
  * SOU2. A start that fails is not repeated for the callers that have waited for it.
  * SOU3. An id that the node's machine lists is left to that list, which would otherwise find it taken.
+ * SOU4. A child that has crashed in its first step is not used, although its supervisor may count it as ready.
  */
 import type { SupervisedChild } from "../../../../machines/supervision/supervised-child.js";
 import type { Deadline } from "../../../base/async/deadline.js";
 import { ChildExistsError, ChildNotStartedError } from "../../../base/errors.js";
-import { REASON_LEAVING, STATES } from "../../protocol/messages.js";
+import { REASON_FIRST_STEP, REASON_LEAVING, STATES } from "../../protocol/messages.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
@@ -56,8 +57,14 @@ const FAILED_STARTS: ReadonlySet<string> = new Set(["finished", "terminated", "e
 export async function startOrUse(request: StartOrUse): Promise<ChildInfo> {
   const { port, spec, deadline } = request;
   for (;;) {
-    const info = await look(request);
-    if (info !== null) return info;
+    const looked = look(request);
+    // The link is taken before the wait, because a template's child is forgotten at its end.
+    const link = port.children.get(spec.id);
+    const info = await looked;
+    if (info !== null) {
+      if (link !== undefined && !info.remote) await assertNotCrashed(request, link); // SOU4
+      return info;
+    }
     if (deadline.isOver) deadline.signal.throwIfAborted(); // SOU1
     const isHalted = port.owned.has(spec.id) && port.owned.supervision.machine.isHalted;
     if (isHalted || !port.isRunning)
@@ -95,12 +102,24 @@ async function lookAtOwned(request: StartOrUse, link: ChildLink, child: Supervis
   return null;
 }
 
+/** @throws ChildNotStartedError, once the child has ended, because only its end reports the cause */
+async function assertNotCrashed({ port, operations, deadline }: StartOrUse, link: ChildLink): Promise<void> {
+  if (!hasCrashed(port, link) || operations.standsBy(link.id)) return;
+  if (link.isOpen) await port.owned.supervision.nextChange(link.id, deadline.signal);
+  throw new ChildNotStartedError(link.path, link.endedWhy || "its machine crashed");
+}
+
+/** A crash is reported only later, unless it was in the first step. A child in this thread can be asked. */
+function hasCrashed({ leaseChain }: StartOrUsePort, link: ChildLink): boolean {
+  if (leaseChain.coreOf(link)?.hasCrashed === true) return true;
+  return link.hasReported && ((link.report?.reasons ?? 0) & REASON_FIRST_STEP) !== 0;
+}
+
 /** Whether a child has finished, has failed or is stopping, although its supervisor still counts it as running. */
-function willEnd({ leaseChain }: StartOrUsePort, link: ChildLink): boolean {
-  if (link.hasFinished) return true;
-  // A crash, or the stop of an idle child, is reported only later. A child in this thread can be asked.
-  const core = leaseChain.coreOf(link);
-  if (core !== undefined && (core.isLeaving || core.hasCrashed)) return true;
+function willEnd(port: StartOrUsePort, link: ChildLink): boolean {
+  if (link.hasFinished || hasCrashed(port, link)) return true;
+  // The stop of an idle child is reported only later.
+  if (port.leaseChain.coreOf(link)?.isLeaving === true) return true;
   const { report } = link;
   if (report === null || !link.hasReported) return false;
   return STATES[report.state] === "FAILED" || (report.reasons & REASON_LEAVING) !== 0;
