@@ -97,3 +97,17 @@ test("an application warns about confine under parts.node alone", async () => {
   await using _ = await testApp({ name: "shop", logger: "silent", parts: { node: { confine: () => ({}) } } });
   expect(String(warn.mock.calls[0]?.[0])).toContain("parts.node.confine must be beside parts.root.confine");
 });
+
+const confine = () => ({});
+
+test.for([
+  [{ node: { confine, authorizeActors: true } }, []],
+  [{ node: { confine, authorizeActors: false } }, ["parts.node.confine must be"]],
+  [{ root: { confine, authorizeActors: true } }, ["parts.root.authorizeActors must be"]],
+  [{ root: { confine }, node: { authorizeActors: true } }, ["authorizeActors must be beside authorize or confine"]],
+  [{ root: { confine, authorizeActors: false }, node: { authorizeActors: false } }, []],
+] as const)("an application with the parts %o warns of %j", async ([parts, expected]) => {
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  await using _ = await testApp({ name: "shop", logger: "silent", parts });
+  expect(warn.mock.calls.map(([each]) => String(each))).toEqual(expected.map((text) => expect.stringContaining(text)));
+});

@@ -49,7 +49,8 @@ function warnOfIgnored(option: string, given: unknown, names: readonly string[])
   }
 }
 
-function warnOnce(error: unknown): void {
+/** Warns of an option that a node ignores, once for each message. */
+export function warnOnce(error: unknown): void {
   const text = textOf(error);
   if (warned.has(text) || warned.size >= WARNINGS_MAX) return;
   warned.add(text);
