@@ -51,6 +51,12 @@ describe("a file as another tool has saved it", () => {
     expect(authenticate("nonce")).not.toMatchObject({ nkey: login.nkey });
   });
 
+  it("logs in with its blocks, and not with the notes above them", () => {
+    const earlier = hosted.creds().match(/^(?:ey|SU)\S+/gm) ?? [];
+    const file = Buffer.from(["Before the rotation:", ...earlier, creds].join("\n"));
+    expect(nats.credsAuthenticator(file)("nonce")).toEqual(login);
+  });
+
   it("is rejected without a quote if it is damaged", () => {
     expect(() => nats.credsAuthenticator(seed as never)("nonce")).toThrow(/^unable to parse credentials$/);
     expect(() => nats.nkeyAuthenticator(Buffer.from(seed.slice(0, 40)))("nonce")).toThrow(/^nkeys: [a-z ]+$/);

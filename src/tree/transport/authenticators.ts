@@ -13,11 +13,15 @@ import { jwtIn, seedIn } from "./login-files.js";
 export function credsAuthenticator(creds: Uint8Array | (() => Uint8Array)): nats.Authenticator {
   return (nonce) => {
     const file = read(creds);
-    const jwt = find(jwtIn, file);
-    const seed = find(seedIn, file);
-    if (jwt !== undefined && seed !== undefined) return nats.jwtAuthenticator(jwt, seed)(nonce);
-    // For a string, nats.js would throw a TypeError that can quote it.
-    return nats.credsAuthenticator(typeof file === "string" ? Buffer.from(file) : file)(nonce);
+    try {
+      // nats.js goes first, because it reads only the marked blocks. For a string, its TypeError could quote the secret.
+      return nats.credsAuthenticator(typeof file === "string" ? Buffer.from(file) : file)(nonce);
+    } catch (error) {
+      const jwt = find(jwtIn, file);
+      const seed = find(seedIn, file);
+      if (jwt === undefined || seed === undefined) throw error;
+      return nats.jwtAuthenticator(jwt, seed)(nonce);
+    }
   };
 }
 
