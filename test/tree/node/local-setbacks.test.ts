@@ -54,7 +54,7 @@ describe("after a stall", () => {
 
 describe("a document in an outage", () => {
   /** The boiler, and below it the burner and its valve, which gets the burner's documents. */
-  async function cutOffBoiler(options: Partial<NodeOptions>) {
+  async function cutOffBoiler(options: Partial<NodeOptions>, documents = ["low", "high", "high"]) {
     const world = new SimulatedWorld({ seed: 2 });
     const taken: string[] = [];
     const burners: Node[] = [];
@@ -75,7 +75,7 @@ describe("a document in an outage", () => {
     const boiler = world.process("old", build);
     await world.run(5_000);
     world.host("old").disconnect();
-    for (const document of ["low", "high", "high"]) {
+    for (const document of documents) {
       boiler.synchronize(document);
       burners[0]?.synchronize(document);
       await world.run(500);
@@ -90,6 +90,18 @@ describe("a document in an outage", () => {
     await world.run(3_000);
     expect(taken.toSorted()).toEqual(["burner high", "valve high"]);
     expect(boiler.child("burner")?.status?.syncVersion).toBe(3);
+  });
+
+  test.each<Policy>(["pause", "stop"])("does not wait below %s long after the outage", async (onOrphaned) => {
+    const { world, boiler, taken } = await cutOffBoiler({ onOrphaned }, []);
+    world.network.setFaults({ minDelayMs: 100, maxDelayMs: 100 });
+    world.host("old").reconnect();
+    await world.run(60_000);
+    for (const document of ["purge", "ignite"]) {
+      boiler.synchronize(document);
+      await world.run(60);
+    }
+    expect(taken).toEqual(["burner purge", "burner ignite"]);
   });
 
   test("never arrives in a pausing process that was replaced", async () => {

@@ -116,6 +116,10 @@ export class Lease {
 
   /** Something changed that `isValid` asks about. A session that ended does not answer whether we were replaced before. */
   reconsider(): void {
+    const { core, uplink } = this.#port;
+    // If the next document had to ask, it would wait for the parent although the outage ended long ago.
+    const mayHoldDocuments = core.options.onOrphaned !== "continue" && uplink?.isLocal === false;
+    if (mayHoldDocuments && core.localSessions !== null) this.checkCutOff();
     this.#port.leaseChain.resume();
   }
 
