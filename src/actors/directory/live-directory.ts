@@ -7,9 +7,11 @@
  * LD3. Only the replica that holds an entry can remove it.
  * LD4. The list is complete when each expected replica has reported all, has no live actors, or has stayed silent.
  * LD5. Actors start during an outage too. So after one, the list is incomplete until each replica has reported afresh.
+ * LD6. A site with rooms is told when a replica begins to use rooms, because a rule may keep the replica from calling it.
  */
 import { compareEpochs } from "../../../machines/node/epoch.js";
 import { decodeEndNotice } from "../../tree/protocol/end-notice.js";
+import { isReplicaPath } from "../../tree/protocol/replica-path.js";
 import { endSubject } from "../../tree/protocol/subjects.js";
 import type { Caller } from "../../tree/node/caller/caller.js";
 import type { Children } from "../../tree/node/children/children.js";
@@ -30,6 +32,7 @@ import {
   type LiveRoute,
   NOTIFY_LIVE,
   REPORT_LIVE,
+  ROOMS_KIND,
   toLiveQuestion,
   toLiveReport,
 } from "./live-protocol.js";
@@ -55,6 +58,7 @@ const REBUILD_MIN_MS = 1_000;
 /** The share of `deadMs` after which a silent replica's actors are gone. Callers need the rest to learn of it. */
 const SILENCE_SHARE = 0.9;
 const START_PRECISION_MS = 5;
+const ROOMS_PREFIX = `${ROOMS_KIND}/`;
 
 const directories = new WeakMap<NodeCore, LiveDirectory>();
 
@@ -259,6 +263,17 @@ class LiveDirectory implements ListedReplicaPort {
     this.#entries.set(key, entry);
     entry.replica.countEntry(key, 1);
     for (const replica of this.#replicas.values()) if (replica.awaited.delete(key)) replica.tellStarted(key);
+    if (key.startsWith(ROOMS_PREFIX) && isReplicaPath(entry.replica.path)) this.#tellSites(key); // LD6
+  }
+
+  /** Calls each site once. `tellStarted` would take a site whose line is too slow for its attempts out of the directory. */
+  #tellSites(key: string): void {
+    for (const { path, identity, entriesByKind } of this.#replicas.values()) {
+      if (identity === null || !entriesByKind.has(ROOMS_KIND) || isReplicaPath(path)) continue;
+      const { registration } = identity;
+      const notice: LiveNotice = { registration, replaced: [], started: [key], rollCall: this.rollCall };
+      this.caller.call(path, NOTIFY_LIVE, notice).catch(() => {});
+    }
   }
 
   #withdraw(key: string, replica: ListedReplica): void {

@@ -13,6 +13,9 @@ export const NOTIFY_LIVE = "ft.node.live.notify";
 /** A built-in operation that reads a replica's live actors. */
 export const READ_LIVE = "ft.node.live.read";
 
+/** A replica with rooms is in the directory under this kind, with its path as the id. No user's kind has a dot. */
+export const ROOMS_KIND = "ft.rooms";
+
 /** How long the root holds a receipt back until the replaced actors have ended, in milliseconds. */
 export const REPLACE_WAIT_MS = 2_000;
 
@@ -98,7 +101,7 @@ export interface LiveNotice {
   /** The replica repeats it in its reports, which tells the root that they are newer than this notice. */
   readonly rollCall: number | null;
   readonly replaced: readonly (readonly [key: string, serial: number])[];
-  /** Awaited keys that have an actor now. */
+  /** Awaited keys that have an actor now. A site with rooms also gets the key of each new replica with rooms. */
   readonly started: readonly string[];
 }
 

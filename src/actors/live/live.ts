@@ -110,6 +110,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
       readInTurn: (question) => this.rooms?.local.delivered?.then(() => read(question)) ?? read(question),
       notify: (notice) => {
         this.#registrar.notify(notice);
+        this.rooms?.started(notice.started);
         return this.core.boot;
       },
     });

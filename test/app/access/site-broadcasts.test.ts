@@ -1,7 +1,8 @@
 /** The broadcasts of a site under rules: in either order of the starts, in order, and within a bound. */
 import { expect, it } from "vitest";
+import { type AnyEventObject, createMachine } from "xstate";
 import { roomOf } from "../../../src/actors/live/live.js";
-import { sendToRoom } from "../../../src/app.js";
+import { liveKind, sendToRoom } from "../../../src/app.js";
 import { machineAt, type PassingCall } from "../../../src/index.js";
 import { range } from "../../actors/cluster/kit.js";
 import { note, receivers, sender } from "../../actors/sending/kit.js";
@@ -14,10 +15,10 @@ async function start(ofRoot: object, ofSite: object) {
   const { heard, live } = receivers();
   const app = await shop.replica("home");
   const site = await shop.node("site", { machine: sender(sendToRoom(live, "hall", note)), ...ofSite });
-  const join = () =>
+  const join = (kind: typeof live = live) =>
     shop.settle(
       app.live
-        .of(live)
+        .of(kind)
         .start("x")
         .then((member) => member.join("hall")),
     );
@@ -57,6 +58,46 @@ it("logs each lost broadcast of a confined site", async () => {
   expect(heard).toEqual([]);
   const lost = { path: "shop.site", err: { code: "FORBIDDEN" } };
   expect(shop.logged("live.broadcastLost")).toMatchObject([lost, lost]);
+});
+
+it("passes a root's rule that keeps only the replicas from calling the site", async () => {
+  const { heard, join, broadcast } = await start({ authorize: ({ path }: PassingCall) => path !== "shop.site" }, {});
+  await broadcast("to nobody");
+  await join();
+  await broadcast(1);
+  expect(heard).toEqual([1]);
+});
+
+it("does not wait for the root while no replica uses rooms", async () => {
+  const { shop, site, live, broadcast } = await start({}, {});
+  await broadcast("to nobody");
+  shop.world.network.setFaults({ minDelayMs: 400, maxDelayMs: 400 });
+  const fromMs = shop.world.clock.now();
+  await shop.settle(roomOf(site, live, "hall").broadcast({ type: "note" }));
+  expect(shop.world.clock.now() - fromMs).toBeLessThan(400);
+});
+
+it("loses no broadcast on a slow line once it knows a replica", async () => {
+  const { shop, heard, join, broadcast } = await start({}, NO_CALLERS);
+  await broadcast("to nobody");
+  await join();
+  shop.world.network.setFaults({ minDelayMs: 1_100, maxDelayMs: 1_100 });
+  await broadcast(1);
+  await shop.world.run(10_000);
+  expect(heard).toEqual([1]);
+});
+
+it("reports a gap to the members when its feed begins after a lost broadcast", async () => {
+  let isOpen = false;
+  const { shop, join, broadcast } = await start({ authorize: () => isOpen }, {});
+  const events: string[] = [];
+  const record = ({ event }: { readonly event: AnyEventObject }): void => void events.push(event.type);
+  const kind = liveKind("recorder", createMachine({ on: { "*": { actions: record } } }));
+  await join(kind);
+  await broadcast("lost");
+  isOpen = true;
+  await shop.world.run(10_000);
+  expect(events).toEqual(["room.gap"]);
 });
 
 it("follows a root's rule that changes", async () => {

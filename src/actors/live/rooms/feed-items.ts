@@ -2,8 +2,7 @@
 import { decodePayload, encodeKept } from "../../../tree/protocol/payload.js";
 import type { Result } from "../messages.js";
 
-/** A replica with rooms is in the directory under this kind, with its path as the id. No user's kind has a dot. */
-export const ROOMS_KIND = "ft.rooms";
+export { ROOMS_KIND } from "../../directory/live-protocol.js";
 
 export interface Membership {
   /** The kind and the room's name, as `keyOf` joins them. */

@@ -53,6 +53,11 @@ export class OwnFeed {
     for (const [session, { peer }] of this.#followers) if (peer.boot === boot) this.#port.sessions.end(session);
   }
 
+  /** Call it for a relayed broadcast. That may be lost, so a follower that begins later reports a gap for it too. */
+  noteBroadcast(): void {
+    this.#hasBroadcast = true;
+  }
+
   publish(item: FeedItem): void {
     this.#hasBroadcast ||= item.type === "broadcast";
     if (!this.hasFollowers) return;

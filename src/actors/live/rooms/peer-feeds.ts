@@ -6,7 +6,6 @@
  * RPF3. Members get a gap when a feed ends without an orderly stop, and when one begins after a broadcast.
  */
 import { whenAborted } from "../../../base/async/abort.js";
-import { atMost } from "../../../base/async/sleep.js";
 import { codeOf } from "../../../base/mishaps.js";
 import { isReplicaPath } from "../../../tree/protocol/replica-path.js";
 import { type LiveClient, mayPass } from "../client.js";
@@ -36,7 +35,6 @@ interface Followed extends Peer {
 }
 
 const STOPPED_MAX = 256;
-const LOOK_WAIT_MS = 2_000;
 /** The first polls pass through the root, and would stall with it. Short ones soon make way for the direct route. */
 const FIRST_HOLD_MS = 200;
 
@@ -68,12 +66,12 @@ export class PeerFeeds {
   /** Whether replicas use rooms, but the feeds have not run in both directions with any. An outage changes nothing. */
   get isOneSided(): boolean {
     const { feed } = this.#port;
-    const replicas = this.#replicas;
+    const replicas = [...this.#followed.values()].filter(({ path }) => isReplicaPath(path));
     if (replicas.length === 0) return feed.followers.some(({ path }) => isReplicaPath(path));
     return !replicas.some(({ isAdmitted, hasPolled, boot }) => isAdmitted && (hasPolled || feed.isFollowedBy(boot)));
   }
 
-  /** Follows all replicas that the root lists. Call it after each registration (RPF1). */
+  /** Follows all replicas that the root lists. Call it after each registration (RPF1), and when the root names a new replica. */
   async search(): Promise<void> {
     const { client } = this.#port;
     const { signal } = this.#closed;
@@ -91,30 +89,6 @@ export class PeerFeeds {
         await client.pause(failures, signal);
       }
     }
-  }
-
-  /**
-   * Asks the root for replicas if no replica and no member is known. A rule may have kept a later replica from calling here.
-   * Returns null if there is no need or no parent to ask. It never rejects, but resolves with the error if `confine`
-   * forbids the question.
-   */
-  lookForReplicas(): Promise<unknown> | null {
-    const { core, runtime } = this.#port.client;
-    const isCutOff = runtime.uplink?.isOpen === false || !core.options.transport.connected;
-    if (isCutOff || !this.#port.presence.isEmpty || this.#replicas.length > 0) return null;
-    const followed = this.#followReplicas().catch((error: unknown) =>
-      codeOf(error) === "FORBIDDEN" ? error : undefined,
-    );
-    return atMost(core.options.clock, LOOK_WAIT_MS, followed);
-  }
-
-  async #followReplicas(): Promise<void> {
-    const paths = (await this.#port.client.locator.hosts(ROOMS_KIND)).filter(isReplicaPath);
-    for (const peer of await Promise.all(paths.map((path) => this.#find(path)))) if (peer !== null) this.follow(peer);
-  }
-
-  get #replicas(): readonly Followed[] {
-    return [...this.#followed.values()].filter(({ path }) => isReplicaPath(path));
   }
 
   follow({ path, boot }: Peer): void {

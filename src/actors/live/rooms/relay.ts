@@ -14,7 +14,9 @@ import { roomBytesOf } from "../encoded-views.js";
 import { addressOf, BATCH_MAX, liveError, RELAY } from "../messages.js";
 import { type Broadcast, ROOMS_KIND } from "./feed-items.js";
 
-const LOOKUP = { timeoutMs: 2_000 };
+const REPLICA_LOOKUP = { timeoutMs: 2_000 };
+/** A site may be far from the root, and its lookup may wait behind others. */
+const SITE_LOOKUP = { timeoutMs: 10_000 };
 
 interface Waiting {
   readonly item: Broadcast;
@@ -74,7 +76,8 @@ export class Relay {
   async #handOver(items: readonly Broadcast[]): Promise<void> {
     const client = this.#client;
     if (this.#path !== null && (await this.#offer(this.#path, items)) === null) return;
-    const hosts = await client.read(ROOMS_KIND, LOOKUP, () => client.locator.hosts(ROOMS_KIND));
+    const lookup = isReplicaPath(client.core.path) ? REPLICA_LOOKUP : SITE_LOOKUP;
+    const hosts = await client.read(ROOMS_KIND, lookup, () => client.locator.hosts(ROOMS_KIND));
     let rejection: string | null = null;
     for (const path of candidatesAmong(hosts, client.core.path)) {
       this.#path = path;

@@ -8,6 +8,7 @@
  */
 import { atMost } from "../../../base/async/sleep.js";
 import { NodeEndedError } from "../../../base/errors.js";
+import { codeOf, toError } from "../../../base/mishaps.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import { isReplicaPath } from "../../../tree/protocol/replica-path.js";
 import type { LiveClient } from "../client.js";
@@ -50,6 +51,8 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
   #isStopping = false;
   #calls = 0;
   #waitingBytes = 0;
+  /** The error of a site whose `confine` keeps it from the root's directory. Its broadcasts reach nobody. */
+  #denial: Error | null = null;
 
   constructor(client: LiveClient, sessions: WatchSessions, registrar: Registrar) {
     this.core = client.core;
@@ -60,6 +63,11 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
     this.#siteRelay = isReplicaPath(this.core.path) ? null : new SiteRelay(client);
     this.#lastCall = this.#until(() => this.#peers.isConnected, CONNECT_WAIT_MS); // RMS2
     registrar.reserve(keyOf({ kind: ROOMS_KIND, id: this.core.path }), () => void this.#peers.search());
+    if (this.#siteRelay !== null) client.locator.hosts(ROOMS_KIND).catch((error: unknown) => this.#noteDenial(error));
+  }
+
+  #noteDenial(error: unknown): void {
+    if (codeOf(error) === "FORBIDDEN") this.#denial = toError(error);
   }
 
   get hasPeers(): boolean {
@@ -107,16 +115,15 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
     if (whyFull !== null) throw liveError(subject, "ACTOR_OVERLOADED", whyFull);
     const bytes = CALL_BYTES + item.event.length;
     this.#countWaiting(bytes);
-    const looked = this.#siteRelay === null ? null : this.#peers.lookForReplicas();
     let relayed: Promise<void> | undefined;
     await this.inOrder(async () => {
       const outcome: unknown = validated instanceof Promise ? await validated : validated;
-      const denial = looked === null ? undefined : await looked;
       this.#countWaiting(-bytes);
       if (typeof outcome === "string") throw liveError(subject, "ACTOR_INVALID_EVENT", outcome);
       if (this.feed.hasEnded || this.core.isOver) throw roomsEnded(this.core);
-      if (denial instanceof Error && !this.feed.hasFollowers) throw denial;
+      if (this.#denial !== null && !this.feed.hasFollowers && this.presence.isEmpty) throw this.#denial;
       if (this.#siteRelay !== null && this.#peers.isOneSided) {
+        this.feed.noteBroadcast();
         // The next call need not wait for the answer, so that broadcasts travel in batches.
         relayed = this.#siteRelay.broadcast(item, bytes); // SRL1
         return;
@@ -128,6 +135,11 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
       return this.local.deliver(item, shared);
     });
     if (relayed !== undefined) await relayed;
+  }
+
+  /** Takes the keys that the root reports as started. At a site, they name the replicas that have begun to use rooms (LD6). */
+  started(keys: readonly string[]): void {
+    if (keys.some((key) => addressOf(key).kind === ROOMS_KIND)) void this.#peers.search();
   }
 
   /** Follows the replica that polls this session back. */
