@@ -42,6 +42,20 @@ describe("after a stall", () => {
     expect(new Set(await outcomesOf(world, calls))).toEqual(new Set(["true"]));
   });
 
+  test("calls from above do not pile up while one stall follows another", async () => {
+    const { world, site, target } = await startMedia();
+    world.network.setFaults({ minDelayMs: 40, maxDelayMs: 40 });
+    let waiting = 0;
+    const call = (): Promise<unknown> => site.call(target, "resize", null, { timeoutMs: 300_000 });
+    for (let stall = 0; stall < 12; stall++) {
+      world.host("media").pause(2_500);
+      waiting += 250;
+      for (let n = 0; n < 250; n++) void Promise.allSettled([call()]).then(() => waiting--);
+      await world.run(2_520);
+    }
+    expect(waiting).toBeLessThan(2_000);
+  });
+
   test("only queueMax calls from the paused process itself wait", async () => {
     const { world, media, target } = await startMedia({ isDeep: true, onOrphaned: "pause" });
     world.kill("site");

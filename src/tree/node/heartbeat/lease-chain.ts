@@ -30,6 +30,9 @@ export interface LeaseChainPort {
   readonly work: { resume(): void };
 }
 
+/** The calls of so many unconfirmed stalls in a row may wait to be relayed. */
+const STALLS_MAX = 4;
+
 /** The running nodes of this thread, by boot id. Simulated processes share a thread, but each has its own clock. */
 const runningByClock = new WeakMap<Clock, Map<string, LeaseChain>>();
 
@@ -96,10 +99,15 @@ export class LeaseChain {
     return runningByClock.get(core.options.clock)?.has(child.boot) === true;
   }
 
-  /** Whether the call has come through the head's parent. */
-  isFromOutside(call: Call): boolean {
-    const caller = this.#callerOf(call);
-    return caller === null || pathBelow(this.#head().#port.core.path, caller) === null;
+  /**
+   * How many commands may wait to be relayed before this one is rejected. The head's parent sends as many as its credit
+   * allows. Each stall gives it new credit, so stalls that follow each other without a confirmation need a limit too.
+   */
+  relaysMax(call: Call): number {
+    const { queueMax } = this.#port.core.options;
+    if (!this.#isFromOutside(call)) return queueMax;
+    const head = this.#head().#port.core.options;
+    return Math.max(queueMax, STALLS_MAX * (head.concurrency + head.queueMax));
   }
 
   /** Whether the node may take a document of its parent now (LSC8). */
@@ -167,6 +175,12 @@ export class LeaseChain {
     return lease.checkCutOff();
   }
 
+  /** Whether the call has come through the head's parent. */
+  #isFromOutside(call: Call): boolean {
+    const caller = this.#callerOf(call);
+    return caller === null || pathBelow(this.#head().#port.core.path, caller) === null;
+  }
+
   #callerOf({ origin }: Call): string | null {
     return origin === null ? this.#port.core.commander : origin.caller;
   }
@@ -178,7 +192,7 @@ export class LeaseChain {
     const { core, lease } = head.#port;
     const pauses = core.options.onOrphaned === "pause" && this.#port.core.options.onOrphaned === "pause";
     if (!pauses && !lease.isUnconfirmed) return true; // LSC6
-    if (this.isFromOutside(call)) return false;
+    if (this.#isFromOutside(call)) return false;
     return core.options.supervision.isOfReplica || (lease.isOrphaned && !pauses); // LSC3, LSC6
   }
 

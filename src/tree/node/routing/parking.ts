@@ -11,8 +11,10 @@ import type { NodeCore } from "../core/core.js";
 export interface Condition {
   /** Calls back once, when the wait is over. Returns the function that cancels it. */
   when(callback: () => void): () => void;
-  /** The message of the rejection when `queueMax` commands wait. Null if the sender's credit bounds their number. */
-  readonly whyOverloaded: string | null;
+  /** The command is rejected if so many wait already. */
+  readonly waitingMax: number;
+  /** The message of the rejection when too many commands wait. */
+  readonly whyOverloaded: string;
   /** The message of the rejection at the deadline. */
   readonly whyLate: string;
 }
@@ -47,7 +49,7 @@ export class Parking {
     start: (deadlineMs: number) => void,
   ): void {
     if (this.#parked.has(commandId)) return;
-    if (condition.whyOverloaded !== null && this.#parked.size >= this.#core.options.queueMax) {
+    if (this.#parked.size >= condition.waitingMax) {
       return sink.settle(refused("OVERLOADED", condition.whyOverloaded), commandId);
     }
     const deadlineAtMs = this.#core.now() + deadlineMs;
