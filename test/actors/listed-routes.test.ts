@@ -56,7 +56,7 @@ const KINDS: Record<string, Run> = {
     await using root = createNode({ path: "mall", transport: memoryTransport(), logger, children });
     await root.start();
     await root.until("SYNCHRONIZED");
-    await use({ send: (event) => machineAt(root, "mall.a").send(event as never), warnings });
+    await use({ send: (event) => machineAt(root, "mall.a").send(event), warnings });
   },
   async live(machine, options, use) {
     const { warnings, logger } = recorder();
@@ -78,7 +78,7 @@ describe.runIf(XSTATE_HAS.routes).each(Object.entries(KINDS))("a %s machine", (_
   it.each([naming, hiding])("takes only listed routes from callers, and all of its own ($id)", (machine) =>
     run(machine, { routes: ["help"] }, async ({ send, warnings }) => {
       await expect(send(routeTo("vault"))).rejects.toThrow("does not list the state");
-      await expect(send({ type: "xstate.route", to: ["#help"] })).rejects.toThrow("does not list the state");
+      await expect(send({ type: "xstate.route", to: ["#help"] })).rejects.toThrow(/does not list the state.*"#help"/);
       expect(await send(routeTo("help"))).toMatchObject({ value: "help" });
       expect(await send({ type: "pin" })).toMatchObject({ value: "vault" });
       expect(warnings).toEqual([]);

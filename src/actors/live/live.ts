@@ -29,6 +29,7 @@ import {
   POLL,
   type PollRequest,
   type ReadQuestion,
+  RELAY,
   SEND,
   type SendRequest,
   WATCH,
@@ -38,7 +39,7 @@ import { senderOf } from "../../tree/statechart/step-marks.js";
 import { outboxOf, ownOutboxOf } from "./outbox.js";
 import { Registrar } from "./registrar.js";
 import type { Broadcast } from "./rooms/feed-items.js";
-import { RELAY, Relay } from "./rooms/relay.js";
+import { Relay } from "./rooms/relay.js";
 import { RoomHandle, roomKeyOf } from "./rooms/room-handle.js";
 import { Rooms, roomsEnded } from "./rooms/rooms.js";
 import { WatchSessions } from "./watch-sessions.js";
@@ -110,6 +111,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
       readInTurn: (question) => this.rooms?.local.delivered?.then(() => read(question)) ?? read(question),
       notify: (notice) => {
         this.#registrar.notify(notice);
+        this.rooms?.started(notice.started);
         return this.core.boot;
       },
     });

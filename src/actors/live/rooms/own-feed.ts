@@ -29,6 +29,10 @@ export class OwnFeed {
     return this.#followers.size > 0;
   }
 
+  get followers(): readonly Peer[] {
+    return Array.from(this.#followers.values(), ({ peer }) => peer);
+  }
+
   followerOf(session: string): Peer | undefined {
     return this.#followers.get(session)?.peer;
   }
@@ -47,6 +51,11 @@ export class OwnFeed {
 
   drop(boot: string): void {
     for (const [session, { peer }] of this.#followers) if (peer.boot === boot) this.#port.sessions.end(session);
+  }
+
+  /** Call it for a relayed broadcast. That may be lost, so a follower that begins later reports a gap for it too. */
+  noteBroadcast(): void {
+    this.#hasBroadcast = true;
   }
 
   publish(item: FeedItem): void {

@@ -6,6 +6,8 @@
  * RPF3. Members get a gap when a feed ends without an orderly stop, and when one begins after a broadcast.
  */
 import { whenAborted } from "../../../base/async/abort.js";
+import { codeOf } from "../../../base/mishaps.js";
+import { isReplicaPath } from "../../../tree/protocol/replica-path.js";
 import { type LiveClient, mayPass } from "../client.js";
 import { keyOf, type Peer, type WatchedChange } from "../messages.js";
 import { WatchFeed } from "../watch-feed.js";
@@ -26,6 +28,10 @@ export interface PeerFeedsPort {
 interface Followed extends Peer {
   /** The members that the current feed has begun with. Null once the list is complete. */
   pages: (readonly Membership[])[] | null;
+  /** A feed of the peer has begun, and no rule has denied a later one. */
+  isAdmitted: boolean;
+  /** The peer has polled this node's feed. */
+  hasPolled: boolean;
 }
 
 const STOPPED_MAX = 256;
@@ -57,7 +63,15 @@ export class PeerFeeds {
     return this.#hasSearched && [...this.#followed.values()].every(isMutual);
   }
 
-  /** Follows all replicas that the root lists. Call it after each registration (RPF1). */
+  /** Whether replicas use rooms, but the feeds have not run in both directions with any. An outage changes nothing. */
+  get isOneSided(): boolean {
+    const { feed } = this.#port;
+    const replicas = [...this.#followed.values()].filter(({ path }) => isReplicaPath(path));
+    if (replicas.length === 0) return feed.followers.some(({ path }) => isReplicaPath(path));
+    return !replicas.some(({ isAdmitted, hasPolled, boot }) => isAdmitted && (hasPolled || feed.isFollowedBy(boot)));
+  }
+
+  /** Follows all replicas that the root lists. Call it after each registration (RPF1), and when the root names a new replica. */
   async search(): Promise<void> {
     const { client } = this.#port;
     const { signal } = this.#closed;
@@ -79,7 +93,15 @@ export class PeerFeeds {
 
   follow({ path, boot }: Peer): void {
     if (this.#followed.has(boot) || this.#stopped.includes(boot) || path === this.#port.client.core.path) return;
-    if (!this.#closed.signal.aborted) void this.#keepFollowing({ path, boot, pages: [] });
+    if (!this.#closed.signal.aborted)
+      void this.#keepFollowing({ path, boot, pages: [], isAdmitted: false, hasPolled: false });
+  }
+
+  /** Follows a peer back (RPF1). */
+  polledBy(follower: Peer): void {
+    this.follow(follower);
+    const peer = this.#followed.get(follower.boot);
+    if (peer !== undefined) peer.hasPolled = true;
   }
 
   close(): void {
@@ -136,7 +158,10 @@ export class PeerFeeds {
         else if (change.result === null) end("stopped");
         else if ("view" in change.result) this.#apply(peer, decodeItem(change.result.view));
       };
-      const unwatch = feed.watch(target, listener, () => end("lost"));
+      const unwatch = feed.watch(target, listener, (error) => {
+        if (codeOf(error) === "FORBIDDEN") peer.isAdmitted = false;
+        end("lost");
+      });
       const forget = whenAborted(this.#closed.signal, () => end("lost"));
     });
   }
@@ -155,6 +180,7 @@ export class PeerFeeds {
       case "listed":
         presence.replace(peer.boot, peer.pages?.flat() ?? []);
         peer.pages = null;
+        peer.isAdmitted = true;
         if (item.hasBroadcast) local.reportGap(peer.path); // RPF3
         return this.#port.feedsChanged();
     }
