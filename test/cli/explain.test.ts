@@ -134,7 +134,9 @@ test("explain and history mark an ignored event", async () => {
 test("live explain marks an ignored event", async () => {
   const actor = await first.live.of(charger).start("c-1");
   for (let press = 0; press < 2; press++) await actor.send({ type: "light" });
-  expect(await cli("live explain charger c-1")).toMatch(/light \(ignored in on\)\n.* light -> on\n/);
+  expect(await cli("live explain charger c-1")).toMatch(
+    /light \(ignored in on\) {2}from shop\.\S+\n.* light -> on {2}from shop\./,
+  );
 });
 
 test("a singleton is found by its alias", async () => {
