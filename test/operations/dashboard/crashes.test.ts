@@ -91,9 +91,9 @@ test("without revealPayloads the page has the crash, and names the option for a 
 test("a live actor that has crashed and a paused durable actor offer their reports", async () => {
   const start = ({ path, transport }: StartContext) =>
     createNode({ ...PATIENT, path, transport, revealPayloads: true });
-  let host: ReturnType<typeof start> | undefined;
-  await stage.node("shop.shipping").startChild({ id: "host", start: (context) => (host = start(context)) });
-  const live = await liveActors(host!)
+  const host = start({ path: "shop.shipping.host", transport: stage.transport } as StartContext);
+  await stage.node("shop.shipping").startChild({ id: "host", start: () => host });
+  const live = await liveActors(host)
     .of(liveKind("kiosk", till, { restart: "transient" }))
     .start("k 1", undefined);
   await live.send({ type: "wait" });
@@ -101,7 +101,7 @@ test("a live actor that has crashed and a paused durable actor offer their repor
   await expect.poll(litStates).toEqual(["waiting"]);
   await expectDownloadToReplay();
 
-  await actors(host!).host([actorKind("till", till, { retry: { maxAttempts: 1 } })]);
+  await actors(host).host([actorKind("till", till, { retry: { maxAttempts: 1 } })]);
   await actors(stage.client).of("till").send("t-1", { type: "wait" }, { create: {} });
   await stage.open("actor/t-1?kind=till");
   await stage.sees("the basket is empty");
