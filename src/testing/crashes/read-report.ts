@@ -61,7 +61,7 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text.trim());
   } catch {
-    throw badReport("this string is not complete JSON; pass the content of the whole file");
+    throw badReport("this string is not valid JSON; pass the whole file, without anything around it");
   }
 }
 

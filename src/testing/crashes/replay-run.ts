@@ -20,6 +20,7 @@ import { checkEvent, checkId } from "../../actors/shard/checks.js";
 import { messageOfAction } from "../../actors/statechart/durable-logic.js";
 import { atStepTime } from "../../base/user-context.js";
 import type { CrashReport } from "../../tree/crash/crash-report.js";
+import { sendsNoEvent } from "../../tree/statechart/crash-cause.js";
 import { bindGate, bindHost } from "../../tree/statechart/host.js";
 import { lendParent, NO_PARENT } from "../../tree/statechart/lent-parent.js";
 import { LoopBounds } from "../../tree/statechart/loop-bounds.js";
@@ -89,6 +90,7 @@ export class ReplayRun {
 
   /** `sendToActor` and `enqueueTask` only compute and check their message, so they need no permission. */
   #execute(action: ExecutableActionObject): void {
+    if (sendsNoEvent(action.type, action.params)) failAsXState(action.params as { readonly event: AnyEventObject });
     if (action.exec === undefined || action.type.startsWith("xstate.")) return;
     const message = messageOfAction(action) as OutgoingMessage | OutgoingTask | null | undefined;
     if (message && "prepare" in message) return this.#checkTask(message, action);
@@ -129,6 +131,11 @@ export class ReplayRun {
 function checkMessage({ kind, id, event }: Pick<OutgoingMessage, "kind" | "id" | "event">): void {
   checkId(id);
   checkEvent(kind, id, event);
+}
+
+/** XState reads the type of an event when it sends it, after the step. @throws TypeError */
+function failAsXState({ event }: { readonly event: AnyEventObject }): string {
+  return event.type;
 }
 
 function addressOf(to: string): { readonly kind: string; readonly id: string } {

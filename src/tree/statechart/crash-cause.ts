@@ -17,3 +17,10 @@ export interface CrashCause {
   /** An async action of that step has rejected, perhaps many steps later. */
   readonly isLate: boolean;
 }
+
+/** Whether an action is a `sendTo`, `sendParent` or `sendToNode` whose event is null or undefined. */
+export function sendsNoEvent(actionType: string, params: unknown): boolean {
+  if (actionType !== "xstate.sendTo") return false;
+  const { event } = params as { readonly event?: unknown };
+  return event === undefined || event === null;
+}

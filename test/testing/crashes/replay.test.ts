@@ -72,6 +72,12 @@ const BUGS: Record<string, Bug> = {
       on: { go: { actions: sendToNode("printer", () => ({ type: "print", price: faultyPrice(ok) })) } },
     }),
   },
+  "a sendToNode without an event": {
+    config: (ok) => ({
+      on: { go: { actions: sendToNode("printer", () => (ok ? { type: "print" } : (undefined as never))) } },
+    }),
+    message: "reading 'type'",
+  },
   "the id of a sendToActor": {
     config: (ok) => ({ on: { go: { actions: sendToActor("order", () => (ok ? "o1" : ""), { type: "pay" }) } } }),
     message: "id must be",
