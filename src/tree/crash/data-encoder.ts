@@ -13,7 +13,7 @@ import { isActorRef, isError } from "../statechart/plain-context.js";
 import { ERROR_CLASSES, looksHidden, type Mark, MARKER, placeBelow } from "./crash-report.js";
 
 /** A level of values takes up to four levels of JSON. */
-const DEPTH_MAX = 45;
+const VALUE_LEVELS_MAX = 45;
 /** What a value is charged besides its text: a number's digits and the punctuation. */
 const VALUE_LENGTH = 4;
 const MARKER_LENGTH = 30;
@@ -73,7 +73,7 @@ export class DataEncoder {
 
   #value(value: unknown, place: string, depth: number): unknown {
     this.#charge(VALUE_LENGTH);
-    if (depth > DEPTH_MAX) throw TOO_LARGE;
+    if (depth > VALUE_LEVELS_MAX) throw TOO_LARGE;
     switch (typeof value) {
       case "string":
         return this.#string(value);
