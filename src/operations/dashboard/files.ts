@@ -9,6 +9,7 @@ import { chooseEncoding } from "./http.js";
 const TYPES = new Map([
   ["app.js", "text/javascript; charset=utf-8"],
   ["graph-layout.js", "text/javascript; charset=utf-8"],
+  ["later-screens.js", "text/javascript; charset=utf-8"],
   ["app.css", "text/css; charset=utf-8"],
   ["inspector.js", "text/javascript; charset=utf-8"],
   ["inspector.css", "text/css; charset=utf-8"],

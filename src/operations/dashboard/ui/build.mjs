@@ -1,6 +1,6 @@
 /** Bundles the page into the module dist/dashboard/files.js, with the licences of the libraries that go into it. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename } from "node:path";
+import { basename, resolve } from "node:path";
 import { build } from "esbuild";
 import { minifySync } from "rolldown/utils";
 
@@ -16,24 +16,54 @@ function smaller(path, text) {
   return code;
 }
 
-const { metafile, outputFiles } = await build({
-  entryPoints: [
-    "src/operations/dashboard/ui/app.tsx",
-    "src/operations/dashboard/ui/inspector.ts",
-    "src/operations/dashboard/ui/graph-layout.ts",
-    "src/operations/dashboard/ui/icon.svg",
-  ],
+const UI = "src/operations/dashboard/ui";
+const classicJsx = { name: "classic-jsx", setup: (plugin) => plugin.onLoad({ filter: /\.tsx$/ }, loadTsx) };
+
+/** The modules that `later-screen.tsx` lends. There, each has the last name of its path. */
+const LENT = [
+  "preact",
+  "preact/hooks",
+  ...["api", "router", "stream", "tree", "parts/controls"].map((file) => resolve(UI, `${file}.js`)),
+];
+
+const borrowing = {
+  name: "borrowing",
+  setup(plugin) {
+    plugin.onResolve({ filter: /./ }, ({ path, resolveDir }) => {
+      const target = path.startsWith(".") ? resolve(resolveDir, path) : path;
+      return LENT.includes(target) ? { namespace: "lent", path: basename(target, ".js") } : undefined;
+    });
+    plugin.onLoad({ filter: /./, namespace: "lent" }, ({ path }) => ({
+      contents: `module.exports = globalThis.lentModules.${path};`,
+    }));
+  },
+};
+
+const SHARED = {
   outdir: "dist/dashboard",
   bundle: true,
   minify: true,
   format: "esm",
   target: "es2023",
-  loader: { ".svg": "copy" },
-  plugins: [{ name: "classic-jsx", setup: (plugin) => plugin.onLoad({ filter: /\.tsx$/ }, loadTsx) }],
   metafile: true,
   write: false,
+};
+const { metafile, outputFiles } = await build({
+  ...SHARED,
+  entryPoints: ["app.tsx", "inspector.ts", "graph-layout.ts", "icon.svg"].map((file) => `${UI}/${file}`),
+  loader: { ".svg": "copy" },
+  plugins: [classicJsx],
 });
-const files = Object.fromEntries(outputFiles.map(({ path, text }) => [basename(path), smaller(path, text)]));
+// The page's one stylesheet has the styles of the later screens too.
+const later = await build({
+  ...SHARED,
+  entryPoints: [`${UI}/later-screens.ts`],
+  loader: { ".css": "empty" },
+  plugins: [borrowing, classicJsx],
+});
+const files = Object.fromEntries(
+  [...outputFiles, ...later.outputFiles].map(({ path, text }) => [basename(path), smaller(path, text)]),
+);
 mkdirSync("dist/dashboard", { recursive: true });
 writeFileSync("dist/dashboard/files.js", `export const files = ${JSON.stringify(files)};\n`);
 const folders = Object.keys(metafile.inputs).flatMap((file) => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);

@@ -1,5 +1,6 @@
 /** The screens, by the first word of their route. */
 import type { ComponentType } from "preact";
+import { laterScreen } from "./later-screen.js";
 import type { Route } from "./router.js";
 import { ActorHistoryScreen } from "./screens/actor-history.js";
 import { ActorScreen } from "./screens/actor.js";
@@ -12,12 +13,8 @@ import { MachineScreen } from "./screens/machine.js";
 import { MachinesScreen } from "./screens/machines.js";
 import { NodeScreen } from "./screens/node.js";
 import { FirstScreen } from "./screens/overview/overview.js";
-import { RunScreen } from "./screens/run.js";
-import { SchedulesScreen } from "./screens/schedules.js";
 import { TaskScreen, TasksScreen } from "./screens/tasks.js";
 import { TreeScreen } from "./screens/tree.js";
-import { WorkflowsScreen } from "./screens/workflows.js";
-import { GroupScreen, WorkstreamsScreen } from "./screens/workstreams.js";
 import { replicaPool } from "./tree.js";
 
 interface Screen {
@@ -37,15 +34,19 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
   tasks: { view: TasksScreen, title: "Tasks", icon: "M3 7l2 2 4-4M3 17l2 2 4-4M13 7h8M13 17h8" },
   task: { view: TaskScreen, under: "tasks" },
   workstreams: {
-    view: WorkstreamsScreen,
+    view: laterScreen("WorkstreamsScreen"),
     title: "Workstreams",
     icon: "M2 5c8 0 5 7 13 7M2 19c8 0 5-7 13-7M2 12h20M18 8l4 4-4 4",
   },
-  group: { view: GroupScreen, under: "workstreams" },
-  workflows: { view: WorkflowsScreen, title: "Workflows", icon: "M3 3h8v7H3zM13 14h8v7h-8zM7 10v7.5h6" },
-  run: { view: RunScreen, under: "workflows" },
+  group: { view: laterScreen("GroupScreen"), under: "workstreams" },
+  workflows: { view: laterScreen("WorkflowsScreen"), title: "Workflows", icon: "M3 3h8v7H3zM13 14h8v7h-8zM7 10v7.5h6" },
+  run: { view: laterScreen("RunScreen"), under: "workflows" },
   incidents: { view: IncidentsScreen, title: "Incidents", icon: "M2 12h4l3-8 6 16 3-8h4" },
-  schedules: { view: SchedulesScreen, title: "Schedules", icon: "M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18M12 7v5l3 3" },
+  schedules: {
+    view: laterScreen("SchedulesScreen"),
+    title: "Schedules",
+    icon: "M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18M12 7v5l3 3",
+  },
   machines: { view: MachinesScreen, title: "Machines", icon: "M3 4h8v6H3zM13 14h8v6h-8zM11 7h6v7M13 17H7v-7" },
   machine: { view: MachineScreen, under: "machines" },
   actors: {

@@ -4,12 +4,17 @@ import type { Live } from "../api.js";
 import type * as Layout from "../graph-layout.js";
 
 export function useLayoutScript(): Live<typeof Layout> {
-  const [layout, setLayout] = useState<Live<typeof Layout>>({});
+  return useScript("graph-layout.js");
+}
+
+/** Loads one of the page's further scripts. */
+export function useScript<Script>(name: string): Live<Script> {
+  const [script, setScript] = useState<Live<Script>>({});
   useEffect(() => {
-    import(new URL("?file=graph-layout.js", import.meta.url).href).then(
-      (value: typeof Layout) => setLayout({ value }),
-      () => setLayout({ failure: { message: "The script that draws this could not be loaded: reload the page." } }),
+    import(new URL(`?file=${name}`, import.meta.url).href).then(
+      (value: Script) => setScript({ value }),
+      () => setScript({ failure: { message: "The script that draws this could not be loaded: reload the page." } }),
     );
-  }, []);
-  return layout;
+  }, [name]);
+  return script;
 }

@@ -1,5 +1,4 @@
 /** One run: its graph, timeline and events side by side, and the step that is selected in them. */
-import "./run.css";
 import type { Read } from "../../../observe/model.js";
 import { isWait, toneOfState } from "../../../observe/words.js";
 import { count, duration, forOperator } from "../format.js";

@@ -1,0 +1,5 @@
+/** The screens whose script the page loads only when a user opens one. That keeps the first load small. */
+export { RunScreen } from "./screens/run.js";
+export { SchedulesScreen } from "./screens/schedules.js";
+export { WorkflowsScreen } from "./screens/workflows.js";
+export { GroupScreen, WorkstreamsScreen } from "./screens/workstreams.js";
