@@ -13,6 +13,9 @@ export const NOTIFY_LIVE = "ft.node.live.notify";
 /** A built-in operation that reads a replica's live actors. */
 export const READ_LIVE = "ft.node.live.read";
 
+/** A replica with rooms is in the directory under this kind, with its path as the id. No user's kind has a dot. */
+export const ROOMS_KIND = "ft.rooms";
+
 /** How long the root holds a receipt back until the replaced actors have ended, in milliseconds. */
 export const REPLACE_WAIT_MS = 2_000;
 
@@ -71,6 +74,8 @@ export interface LiveQuestion {
   readonly doubted: readonly string[];
   /** The kinds whose replicas the caller wants to know. */
   readonly kinds?: readonly string[];
+  /** Asks for the listing's `replicas`. */
+  readonly withReplicas?: boolean;
 }
 
 export interface LiveRoute {
@@ -88,6 +93,8 @@ export interface LiveListing {
   readonly unconfirmed: readonly string[];
   /** The replicas that have each of the `kinds`, if the question names any. */
   readonly hostsOfKinds?: readonly (readonly string[])[];
+  /** The `hosts`, and the replicas whose actors have all ended. A root of 0.11.0 does not list them. */
+  readonly replicas?: readonly string[];
   /** While this is false, a null route and a missing host prove nothing. */
   readonly isComplete: boolean;
 }
@@ -98,7 +105,7 @@ export interface LiveNotice {
   /** The replica repeats it in its reports, which tells the root that they are newer than this notice. */
   readonly rollCall: number | null;
   readonly replaced: readonly (readonly [key: string, serial: number])[];
-  /** Awaited keys that have an actor now. */
+  /** Awaited keys that have an actor now. A site with rooms also gets the key of each new replica with rooms. */
   readonly started: readonly string[];
 }
 

@@ -44,3 +44,6 @@ export function isReservedType(type: string): boolean {
 
 /** The target of `sendToNode` that means the node which `sendParent` reaches. */
 export const PARENT_TARGET = "..";
+
+/** Begins the reason of a node that has failed because of its machine. Incidents have only that text, in every release. */
+export const CRASHED = "the machine crashed: ";

@@ -9,13 +9,17 @@ import { judgeUnknownEvent } from "../../../src/tree/statechart/misspelt-events.
 
 const handling = (...types: string[]): AnyStateMachine =>
   createMachine({ id: "zone", on: Object.fromEntries(types.map((type) => [type, { actions: () => {} }])) });
-const forwarding = (send: (event: any) => unknown): AnyStateMachine =>
-  createMachine({ on: { go: { actions: send(({ event }: any) => ({ type: event.sent })) as never } } });
+const forwarding = (send: (event: never) => unknown): AnyStateMachine =>
+  createMachine({
+    on: {
+      go: { actions: send((({ event }: { event: { sent: string } }) => ({ type: event.sent })) as never) as never },
+    },
+  });
 
 function recorder(event = "machine.unknownEvent") {
   const lines: string[] = [];
-  const at = (level: string) => (fields: any, message: string) => {
-    if (fields.event === event) lines.push(`${level}: ${message}`);
+  const at = (level: string) => (fields: object, message: string) => {
+    if (Reflect.get(fields, "event") === event) lines.push(`${level}: ${message}`);
   };
   return { lines, logger: { debug() {}, info: at("info"), warn: at("warn"), error: at("error") } };
 }
