@@ -4,7 +4,8 @@
  *   child → starter   booted(boots) · hello · started · refused(code, message, stack, details) · ended(reason, last failure) · crashed(message, code, stack?)
  *   starter → child   start(order) · stop(timeoutMs, spared)
  *
- * `refused` and `ended` also carry the evidence of the child's crashed machines, and the next order gives it back.
+ * `evidence` of the child's crashed machines follows `refused` and `ended`, and the next order gives it back. It is a message
+ * of its own, because a process that exits at once loses a message that is larger than the pipe's buffer.
  * The child speaks first, so that nothing is lost while its program loads.
  */
 import type { LogLevel } from "../../base/logging/logger.js";
@@ -38,16 +39,9 @@ export type FromChild =
   | readonly [tag: string, kind: "booted", boots: readonly string[]]
   | readonly [tag: string, kind: "hello"]
   | readonly [tag: string, kind: "started"]
-  | readonly [
-      tag: string,
-      kind: "refused",
-      code: string,
-      message: string,
-      stack: string,
-      details: unknown,
-      evidence?: unknown,
-    ]
-  | readonly [tag: string, kind: "ended", reason: string, last: LastFailure, evidence?: unknown]
+  | readonly [tag: string, kind: "refused", code: string, message: string, stack: string, details: unknown]
+  | readonly [tag: string, kind: "ended", reason: string, last: LastFailure]
+  | readonly [tag: string, kind: "evidence", evidence: unknown]
   | readonly [tag: string, kind: "crashed", message: string, code: string, stack?: string];
 
 export type ToChild =

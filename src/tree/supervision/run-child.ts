@@ -214,7 +214,8 @@ async function startNode(
   } catch (error) {
     const isDown = isDependencyDown(error);
     const code = codeOfStart(isDown, codeOf(error));
-    channel.post(fromChild("refused", code, textOf(error), stackOf(error), detailsOf(error), evidenceToPass(path)));
+    channel.post(fromChild("refused", code, textOf(error), stackOf(error), detailsOf(error)));
+    passEvidence(channel, path);
     process.exitCode = isDown ? EXIT_DEPENDENCY_DOWN : 1;
     return null;
   }
@@ -243,7 +244,13 @@ async function untilEnded(channel: ParentChannel, node: StartableNode): Promise<
   const { kind } = exitOfEnd(reason, { failure: null });
   if (kind === "failed") process.exitCode ??= 1;
   if (kind === "dependencyDown") process.exitCode ??= EXIT_DEPENDENCY_DOWN;
-  channel.post(fromChild("ended", reason, lastFailure(), evidenceToPass(node.path)));
+  channel.post(fromChild("ended", reason, lastFailure()));
+  passEvidence(channel, node.path);
+}
+
+function passEvidence(channel: ParentChannel, path: string): void {
+  const evidence = evidenceToPass(path);
+  if (evidence.length > 0) channel.post(fromChild("evidence", evidence));
 }
 
 interface Watched {

@@ -126,8 +126,7 @@ export function startSeparate(
 /** The supervisor has the evidence of the child's crashes while the child is down. */
 function followEvidence({ transport, path }: InnerStartContext, message: FromChild): void {
   if (message[1] === "started") outdateBelow(transport, path);
-  if (message[1] === "refused") acceptEvidence(transport, path, message[6]);
-  if (message[1] === "ended") acceptEvidence(transport, path, message[4]);
+  if (message[1] === "evidence") acceptEvidence(transport, path, message[2]);
 }
 
 function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateStart): StartOrder {

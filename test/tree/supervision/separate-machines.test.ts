@@ -1,6 +1,13 @@
 /** A machine node in a worker thread or a forked process, in a tree on a real NATS server. */
 import { expect, test } from "vitest";
-import { childProcess, createClient, createNode, machineAt, workerThread } from "../../../src/index.js";
+import {
+  childProcess,
+  createClient,
+  createNode,
+  machineAt,
+  memoryTransport,
+  workerThread,
+} from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
 import { eventually } from "../../support/eventually.js";
 import { startNatsServer } from "../../support/nats-server.js";
@@ -70,4 +77,15 @@ test('requests with ifExists: "use" share a process, and a new one after its mac
   pids.push(...(await Promise.all([use(), use()])));
   expect(await retire()).toMatchObject({ status: "done" });
   expect(pids.map((pid) => pids.indexOf(pid))).toEqual([0, 0, 2, 2]);
+});
+
+test("a process that exits at once after its machine's crash still gives the reason", async () => {
+  const start = childProcess(programUrl("exits-at-its-end.mjs"));
+  const children = [{ id: "pump", start, restart: "temporary", startTimeoutMs: PATIENCE_MS }] as const;
+  await using plant = createNode({ path: "plant", transport: memoryTransport(), logger: "silent", children });
+  const exited = new Promise((resolve) => plant.on("child.exited", resolve));
+  await plant.start();
+  await plant.until("SYNCHRONIZED", within);
+  await expect(machineAt(plant, "plant.pump").send({ type: "jam" }, within)).rejects.toThrow(/./);
+  expect(JSON.stringify(await exited)).toContain('"code":"MACHINE_CRASHED"');
 });
