@@ -4,6 +4,7 @@
  * CDE1. Nothing is lost without a trace: a value is exact, is marked as missing or omitted, or looks hidden.
  * CDE2. A report hides what the log hides. Of an error it has the name, message and code, and of an actor the id.
  * CDE3. A field of a context or an event that does not fit is left out, and the other fields stay.
+ * CDE4. No getter of a record runs, because it may load data or have other effects.
  */
 import { types } from "node:util";
 import { propertyOf, shortened } from "../../base/mishaps.js";
@@ -11,6 +12,7 @@ import { isBytes, isDate, isPlainPrototype } from "../../base/realms.js";
 import { isSecretName, redactSecrets } from "../../base/secrets.js";
 import { isActorRef, isError } from "../statechart/plain-context.js";
 import { ERROR_CLASSES, looksHidden, type Mark, MARKER, placeBelow } from "./crash-report.js";
+import { GETTER, storedValueOf } from "./safe-to-copy.js";
 
 /** A level of values takes up to four levels of JSON. */
 const VALUE_LEVELS_MAX = 45;
@@ -53,7 +55,7 @@ export class DataEncoder {
     } catch (thrown) {
       this.#lengthLeft = lengthLeft - MARKER_LENGTH;
       for (const added of [...this.#places.keys()].slice(placeCount)) this.#places.delete(added);
-      // A getter or a proxy can throw anything.
+      // A proxy can throw anything.
       const why = thrown === TOO_LARGE ? "too large" : "unreadable";
       return typeof value === "object" && value !== null ? markerOf("missing", why, {}) : markerOf("omitted", why);
     }
@@ -74,6 +76,7 @@ export class DataEncoder {
   #value(value: unknown, place: string, depth: number): unknown {
     this.#charge(VALUE_LENGTH);
     if (depth > VALUE_LEVELS_MAX) throw TOO_LARGE;
+    if (value === GETTER) throw GETTER; // CDE4
     switch (typeof value) {
       case "string":
         return this.#string(value);
@@ -125,8 +128,10 @@ export class DataEncoder {
     if (isError(value)) return this.#error(value, place, depth);
     const prototype = Object.getPrototypeOf(value) as object | null;
     if (!isPlainPrototype(prototype)) return this.#instance(value, place, depth);
-    const entries = Object.entries(value);
-    if (entries.some(([name]) => !isName(name))) return "***"; // CDE2
+    const names = Object.keys(value);
+    if (names.length * VALUE_LENGTH > this.#lengthLeft) throw TOO_LARGE;
+    if (!names.every(isName)) return "***"; // CDE2
+    const entries = names.map((name): Entry => [name, storedValueOf(value, name)]);
     const fields = this.#fields(entries, place, depth);
     if (prototype === null) return this.#marked("bare", fields);
     return Object.hasOwn(value, MARKER) ? this.#marked("object", fields) : fields;

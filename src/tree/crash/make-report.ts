@@ -122,7 +122,8 @@ function encodeContext(encoder: DataEncoder, { publicContext }: Crash, context: 
     const selected = publicContext(context as never);
     const isRecord = typeof selected === "object" && !Array.isArray(selected);
     if (!isRecord) return rest;
-    return { ...(encoder.encode("context", { ...selected }) as object), ...rest };
+    const fields = Object.defineProperties({}, Object.getOwnPropertyDescriptors(selected));
+    return { ...(encoder.encode("context", fields) as object), ...rest };
   } catch {
     return rest;
   }

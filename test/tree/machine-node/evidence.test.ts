@@ -215,6 +215,53 @@ describe("a crash's evidence", () => {
     expect((await read()).lastCrash).toMatchObject({ event: "jam", context: null });
   });
 
+  it("is made without running a getter of a context or an event", async () => {
+    const load = vi.fn<() => string>(() => "loaded");
+    const user = Object.defineProperty({}, "orders", { get: load, enumerable: true });
+    const machine = createMachine({
+      context: { user },
+      on: {
+        tell: {
+          actions: sendTo(
+            ({ self }) => self,
+            () => ({ type: "knock", user }),
+          ),
+        },
+        jam: {
+          actions: sendTo(
+            ({ self }) => self,
+            () => ({ type: "break", user }),
+          ),
+        },
+        // A step may read the context, so only what follows the error counts.
+        break: { actions: [() => load.mockClear(), () => JSON.parse("{")] },
+      },
+    });
+    const { root, read, send, absent } = await shop({
+      children: [{ id: "till", machine, machineOptions: { publicContext: () => ({}) } }],
+      supervision: STAYS_DOWN,
+      revealPayloads: true,
+    });
+    for (const type of ["tell", "jam"]) await send(type).catch(() => {});
+    expect(load).not.toHaveBeenCalled();
+    await absent();
+    expect(await read()).toMatchObject({ lastCrash: { event: "break" }, crash: { kind: "shown" } });
+    const actor = await liveActors(root).of(liveKind("till", machine)).start("a");
+    await expect(actor.send({ type: "break" })).rejects.toMatchObject({ code: "ACTOR_STEP_FAILED" });
+    expect(load).not.toHaveBeenCalled();
+  });
+
+  it("is made without reading all of a large context", async () => {
+    const getPrototypeOf = vi.fn<() => object>(() => Object.prototype);
+    const catalogue = [...Array.from({ length: 100_000 }, () => ({})), new Proxy({}, { getPrototypeOf })];
+    const machine = createMachine({ context: { catalogue }, on: { jam: { actions: () => JSON.parse("{") } } });
+    const { root } = await shop({ revealPayloads: true });
+    const actor = await liveActors(root).of(liveKind("till", machine)).start("a");
+    getPrototypeOf.mockClear();
+    await expect(actor.send({ type: "jam" })).rejects.toMatchObject({ code: "ACTOR_STEP_FAILED" });
+    expect(getPrototypeOf).not.toHaveBeenCalled();
+  });
+
   it("fits into small messages", async () => {
     const transport = memoryTransport({ maxPayloadBytes: 16_384 });
     const options = { children: [{ id: "till", machine: till }], supervision: STAYS_DOWN, revealPayloads: true };

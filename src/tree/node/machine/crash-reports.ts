@@ -6,6 +6,7 @@ import { crashText } from "../../crash/crash-text.js";
 import { decodeEvidence, keepEvidence, keptEvidence } from "../../crash/evidence-store.js";
 import { type CrashedRun, type Evidence, RUN_STEPS_MAX, RUNS_MAX } from "../../crash/evidence.js";
 import { type Crash, makeReport } from "../../crash/make-report.js";
+import { isSafeToCopy } from "../../crash/safe-to-copy.js";
 import { sendableText } from "../../protocol/fields.js";
 import type { MachineChart } from "../../statechart/describe.js";
 import { revealedData, revealedFields } from "../../statechart/revealed-data.js";
@@ -79,8 +80,20 @@ function crashingStep({ options }: NodeCore, { steps, cause, thrown, readContext
     ...recordedMarks({ isIgnored: false, sender: cause.sender ?? null }),
   } as const;
   if (!options.revealPayloads) return step;
-  const data = revealedFields(cause.event, REVEALED_BYTES_MAX);
-  return { ...step, data, context: revealedData(readContext, REVEALED_BYTES_MAX) };
+  const readIfSafe = (): unknown => {
+    const context = readContext();
+    return isSafeToCopy(context, REVEALED_BYTES_MAX) ? context : undefined;
+  };
+  return {
+    ...step,
+    data: keptFields(cause.event, REVEALED_BYTES_MAX),
+    context: revealedData(readIfSafe, REVEALED_BYTES_MAX),
+  };
+}
+
+/** What the evidence has of an event beside its type. */
+export function keptFields(event: { readonly type: string }, bytesMax: number): unknown {
+  return isSafeToCopy(event, bytesMax) ? revealedFields(event, bytesMax) : undefined;
 }
 
 /** Leaves out the steps of earlier runs. */
