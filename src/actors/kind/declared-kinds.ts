@@ -27,7 +27,12 @@ export function kindWithConfig(config: unknown): DeclaredKind | undefined {
   return [...byName.values()].find(({ machine }) => machine.config === config);
 }
 
-/** Returns the declared name of which an undeclared one is probably a misspelling. */
+/** Returns the declared name of which an undeclared one is probably a misspelling. `order-v2` is none of `order-v1`. */
 export function kindMeantBy(name: string): string | undefined {
-  return byName.has(name) ? undefined : [...byName.keys()].find((known) => isNearly(name, known));
+  if (byName.has(name)) return undefined;
+  return [...byName.keys()].find((known) => isNearly(name, known) && withoutDigits(name) !== withoutDigits(known));
+}
+
+function withoutDigits(name: string): string {
+  return name.replaceAll(/\d/g, "");
 }

@@ -6,13 +6,14 @@ import { propertyOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { machineHostsOfSystems } from "../../tree/node/machine/sending.js";
 import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/unknown-events.js";
+import { isMachine } from "../../tree/statechart/describe.js";
 import { hostOf } from "../../tree/statechart/host.js";
 import { type DeclaredKind, kindWithConfig } from "../kind/declared-kinds.js";
 
 /** `args` are those of the sending action. `kind` is undefined if this process does not declare it. */
 export function logIfUnknownTo(kind: DeclaredKind | undefined, event: unknown, args: unknown): void {
-  // A kind that a user has built by hand may have only a name.
-  if (kind?.settings === undefined || kind.settings.events !== undefined) return;
+  // A kind that a user has built by hand may lack anything but its name.
+  if (!isMachine(kind?.machine) || propertyOf(kind.settings, "events") !== undefined) return;
   const type = propertyOf(event, "type");
   if (typeof type !== "string" || !isUnknownEvent(kind.machine, type)) return;
   const system = propertyOf(args, "system") as object;

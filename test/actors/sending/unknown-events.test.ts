@@ -124,6 +124,15 @@ describe("a misspelt kind", () => {
     expect(lines).toEqual([expect.stringMatching(/^warn: .* invioce, .*did you mean invoice\?$/)]);
   });
 
+  it("is not the next version of a declared kind", async () => {
+    const { lines, logger } = recorder("live.unknownKind");
+    await using app = await testApp({ name: "shop", logger, actors: [actorKind("order-v1", handling("pay"))] });
+    const sender = createMachine({ entry: sendToActor("order-v2", "a", { type: "pay" }) });
+    await app.live.of(liveKind("till", sender)).start("t", undefined);
+    await app.pass(1_000);
+    expect(lines).toEqual([]);
+  });
+
   it("is logged beside steady deliveries to another kind, without blaming the storage", async () => {
     const { lines, logger } = recorder("live.messagesWaiting");
     await using app = await testApp({ name: "shop", logger, actors: [invoice] });
@@ -145,6 +154,18 @@ describe("a misspelt kind", () => {
     expect(lines).toEqual([expect.stringContaining("did you mean invoice?")]);
   });
 });
+
+it.each([{ settings: {} }, { settings: null }, { settings: {}, machine: {} }])(
+  "a kind that is built by hand as %j gets its event",
+  async (fields) => {
+    const box = actorKind("box", handling("put"));
+    const send = sendToActor({ name: "box", ...fields } as typeof box, "b", { type: "put" }, { create: {} });
+    await using app = await testApp({ name: "shop", actors: [box] });
+    await app.live.of(liveKind("till", createMachine({ entry: send }))).start("t", undefined);
+    await app.pass(10);
+    expect(await app.actors.of(box).get("b")).not.toBeNull();
+  },
+);
 
 it.each([
   ["entre", true],
