@@ -20,18 +20,18 @@ const UI = "src/operations/dashboard/ui";
 const classicJsx = { name: "classic-jsx", setup: (plugin) => plugin.onLoad({ filter: /\.tsx$/ }, loadTsx) };
 
 /** The modules that `later-screen.tsx` lends. There, each has the last name of its path. */
-const LENT = [
+const LENT = new Set([
   "preact",
   "preact/hooks",
   ...["api", "router", "stream", "tree", "parts/controls"].map((file) => resolve(UI, `${file}.js`)),
-];
+]);
 
 const borrowing = {
   name: "borrowing",
   setup(plugin) {
     plugin.onResolve({ filter: /./ }, ({ path, resolveDir }) => {
       const target = path.startsWith(".") ? resolve(resolveDir, path) : path;
-      return LENT.includes(target) ? { namespace: "lent", path: basename(target, ".js") } : undefined;
+      return LENT.has(target) ? { namespace: "lent", path: basename(target, ".js") } : undefined;
     });
     plugin.onLoad({ filter: /./, namespace: "lent" }, ({ path }) => ({
       contents: `module.exports = globalThis.lentModules.${path};`,
