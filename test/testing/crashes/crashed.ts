@@ -17,7 +17,7 @@ export interface CrashOptions {
   readonly nodeOptions?: object;
 }
 
-export function crashLog() {
+function crashLog() {
   const lines: { event: string; report: CrashReport }[] = [];
   const error = (fields: object): void => void lines.push(JSON.parse(JSON.stringify(fields)));
   const crashes = () => lines.filter(({ event }) => event.endsWith(".crashed"));
