@@ -9,13 +9,15 @@ import type { AllNames } from "../../base/option-names.js";
 import { currentStart } from "../../base/start-observer.js";
 import { encodePayload, type Payload, payloadBytes, toPayload } from "../../tree/protocol/payload.js";
 import type { MachineChart } from "../../tree/statechart/describe.js";
+import { fittingClaim } from "../../tree/statechart/sender-claims.js";
 import { checkCreation, type Creation } from "../kind/create-option.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
+import type { MachineMessage } from "../kind/messenger.js";
 import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
 import { encodeImport } from "../shard/steps/import.js";
-import type { WithCrash } from "../shard/views.js";
+import type { ExplainExtras, ForTools } from "../shard/views.js";
 import type { ActorState } from "../state/state.js";
 import type { ActorCalls } from "./calls/actor-calls.js";
 import type {
@@ -91,6 +93,19 @@ export class KindHandle implements ActorsOf {
   }
 
   send(id: string, event: unknown, options: ActorSendOptions = {}): Promise<ActorAnswer> {
+    return this.#send(id, event, options, undefined);
+  }
+
+  /** As `send`, for the machine that `sender` names. */
+  static sendAs(
+    handle: ActorsOf,
+    { id, event, sender }: MachineMessage,
+    options: ActorSendOptions,
+  ): Promise<ActorAnswer> {
+    return (handle as KindHandle).#send(id, event, options, sender);
+  }
+
+  #send(id: string, event: unknown, options: ActorSendOptions, sender: string | undefined): Promise<ActorAnswer> {
     try {
       if (propertyOf(options, "transaction") !== undefined) throw sendInTransaction();
       checkCall(id, options, SEND);
@@ -99,8 +114,8 @@ export class KindHandle implements ActorsOf {
       const data = this.#encode(id, event, "event");
       const answer =
         create === undefined
-          ? this.#write<ActorAnswer>("send", id, data, options)
-          : this.#write<ActorAnswer>("createAndSend", id, this.#withInput(id, data, create), options);
+          ? this.#write<ActorAnswer>("send", id, data, options, sender)
+          : this.#write<ActorAnswer>("createAndSend", id, this.#withInput(id, data, create), options, sender);
       return options.idempotencyKey === undefined ? answer.then(asFirst) : answer;
     } catch (error) {
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- it may be the reason of the user's signal
@@ -156,13 +171,14 @@ export class KindHandle implements ActorsOf {
     return this.#explain(id, NOTHING, options);
   }
 
-  /** For the tools. It makes the host take the step again that has paused the actor. */
-  static explainWithCrash(
+  /** As `explain`, with what only the tools get. */
+  static explainForTools(
     handle: ActorsOf,
     id: string,
+    extras: ExplainExtras,
     options: ActorCallOptions,
-  ): Promise<ActorExplanation & ActorLocation & WithCrash> {
-    return (handle as KindHandle).#explain(id, encodePayload(true, "withCrash"), options);
+  ): Promise<ActorExplanation & ActorLocation & ForTools> {
+    return (handle as KindHandle).#explain(id, encodePayload(extras, "extras"), options);
   }
 
   async #explain(id: string, data: Payload, options: ActorCallOptions): Promise<ActorExplanation & ActorLocation> {
@@ -228,11 +244,18 @@ export class KindHandle implements ActorsOf {
     };
   }
 
-  #write<Value>(operation: ActorOperation, id: string, data: Payload, options: ActorWriteOptions): Promise<Value> {
+  #write<Value>(
+    operation: ActorOperation,
+    id: string,
+    data: Payload,
+    options: ActorWriteOptions,
+    claim?: string,
+  ): Promise<Value> {
     const { idempotencyKey } = options;
     if (idempotencyKey !== undefined) checkKey(idempotencyKey);
     const key = idempotencyKey ?? this.#client.newKey();
-    return this.#call({ operation, id, key, data }, options) as Promise<Value>;
+    const sender = claim && fittingClaim(claim, this.#client.calls.core.maxBodyBytes() / 2 - data.length);
+    return this.#call({ operation, id, key, data, sender }, options) as Promise<Value>;
   }
 
   #read<Value>(operation: ActorOperation, id: string, data: Payload, options: ActorCallOptions): Promise<Value> {

@@ -63,6 +63,8 @@ export interface RequestItem {
   readonly data: Uint8Array;
   /** The headers of the call's trace. One request carries the calls of many traces. */
   readonly meta?: Meta | undefined;
+  /** The claim (`sender-claims.ts`) of an event from a machine. A host of 0.11.0 ignores it. */
+  readonly sender?: string | undefined;
 }
 
 export type ItemResult = ({ readonly value: unknown } | { readonly error: ActorErrorDetails }) & StepsReport;

@@ -12,6 +12,16 @@ export interface OutgoingMessage {
   readonly id: unknown;
   readonly event: unknown;
   readonly create?: Creation | undefined;
+  /** As in a `MachineMessage`. A message between durable actors has none, because it is stored with its sender. */
+  readonly sender?: string | undefined;
+}
+
+/** An event from a machine, for an actor of a known kind. */
+export interface MachineMessage {
+  readonly id: string;
+  readonly event: unknown;
+  /** The claim (`sender-claims.ts`) that names the machine. */
+  readonly sender: string | undefined;
 }
 
 export interface Messenger {

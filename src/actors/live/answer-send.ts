@@ -1,5 +1,6 @@
 /** Applies the items of one caller to a live actor of this replica. */
 import { decodePayload } from "../../tree/protocol/payload.js";
+import { claimedSender } from "../../tree/statechart/sender-claims.js";
 import type { Sender } from "../../tree/statechart/step-marks.js";
 import { bytesOf, encodeView } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
@@ -7,17 +8,21 @@ import { failed, type Result, type SendItem, type SendRequest } from "./messages
 import { Stopwatch, withStepsMs } from "../shard/steps/stopwatch.js";
 import { mustYield, yielded } from "../../base/time/yielding.js";
 
-/** Returns a promise only if the event has to wait. */
+/** `from` is the calling node. Returns a promise only if the event has to wait. */
 export function answerItem(
   actor: LiveActor,
   caller: string,
-  sender: Sender | null,
-  { event, number, idempotencyKey }: SendItem,
+  from: Sender | null,
+  { event, number, idempotencyKey, sender }: SendItem,
   roomBytes: number,
 ): Result | Promise<Result> {
   if (event === null) return encodeView(actor, actor.read(), roomBytes);
   try {
-    const view = actor.send(decodePayload(event, "event"), { caller, number, idempotencyKey }, sender);
+    const view = actor.send(
+      decodePayload(event, "event"),
+      { caller, number, idempotencyKey },
+      claimedSender(sender, from),
+    );
     if (view instanceof Promise) return view.then((later) => encodeView(actor, later, roomBytes), failed);
     return encodeView(actor, view, roomBytes);
   } catch (error) {
@@ -29,7 +34,7 @@ export function answerItem(
 export async function answerItems(
   actor: LiveActor,
   { caller, items, stepsMaxMs = Infinity }: Pick<SendRequest, "caller" | "items" | "stepsMaxMs">,
-  sender: Sender | null,
+  from: Sender | null,
   roomBytes: number,
 ): Promise<readonly Result[]> {
   const results: Result[] = [];
@@ -39,7 +44,7 @@ export async function answerItems(
     if (item.event !== null && mustYield(actor.clock)) await yielded("event");
     if (bytes >= roomBytes || actor.end !== null) break;
     stopwatch.mark(actor.clock.now());
-    const answer = answerItem(actor, caller, sender, item, roomBytes);
+    const answer = answerItem(actor, caller, from, item, roomBytes);
     const result = answer instanceof Promise ? await answer : answer;
     bytes += bytesOf(result);
     results.push(result);

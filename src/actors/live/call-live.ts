@@ -5,12 +5,14 @@ import { known, record } from "../../base/option-checks.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { detailsOf } from "../statechart/invocation.js";
 import { requireHost } from "../../tree/statechart/logic.js";
+import { actorNameOf } from "../../tree/statechart/sender-claims.js";
 import type { InvocationAttempt } from "../kind/attempt.js";
 import { denialOf, messengerOf } from "../kind/messenger.js";
 import type { LiveAnswer } from "./api.js";
+import { LiveKindHandle } from "./live-actors-of.js";
 import { checkLiveKind, type LiveKind } from "./live-kind.js";
 import { liveActors } from "./live.js";
-import { SEND } from "./messages.js";
+import { keyOf, SEND } from "./messages.js";
 
 /** The input of `callLive`. */
 export interface CallLiveInput<Machine extends AnyStateMachine = AnyStateMachine> {
@@ -42,7 +44,9 @@ export function callLive<Machine extends AnyStateMachine, Context>(
     const via = messengerOf(host)?.node ?? (host as Endpoint);
     const denial = denialOf(host, via, SEND);
     if (denial !== null) throw denial;
-    return await liveActors(via).of(kind).send(id, event, options);
+    const sender = attempt === undefined ? (actorNameOf(system) ?? (host as Endpoint).path) : keyOf(attempt);
+    const answer = await LiveKindHandle.sendAs(liveActors(via).of(kind), { id, event, sender }, options);
+    return answer as LiveAnswer<Machine, Context>;
   });
 }
 

@@ -10,8 +10,10 @@ import type { AllNames } from "../../base/option-names.js";
 import { asLongWait, type WaitSubject } from "../../base/user-context.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { describeMachine } from "../../tree/statechart/describe.js";
+import { fittingClaim } from "../../tree/statechart/sender-claims.js";
 import { activeStates, isStateValue, wantedStates } from "../../tree/statechart/view.js";
 import { text } from "../cluster/filters.js";
+import type { MachineMessage } from "../kind/messenger.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
 import type {
   ListedLiveActor,
@@ -62,12 +64,26 @@ export class LiveKindHandle implements LiveActorsOf {
     return await this.#port.start(this.#definition, id, input);
   }
 
-  async send(id: string, event: unknown, options: LiveSendOptions = {}): Promise<LiveView> {
+  send(id: string, event: unknown, options: LiveSendOptions = {}): Promise<LiveView> {
+    return this.#send(id, event, options, undefined);
+  }
+
+  /** As `send`, for the machine that `sender` names. */
+  static sendAs(
+    handle: object,
+    { id, event, sender }: MachineMessage,
+    options: LiveSendOptions = {},
+  ): Promise<LiveView> {
+    return (handle as LiveKindHandle).#send(id, event, options, sender);
+  }
+
+  async #send(id: string, event: unknown, options: LiveSendOptions, sender: string | undefined): Promise<LiveView> {
     const address = this.#address(id, options, SEND);
     checkKey(options.idempotencyKey);
     checkEvent(this.kind, id, event);
-    const encoded = encodeArgument(address, "event", event, roomBytesOf(this.#port.client.core));
-    const result = await this.#call(address, encoded, options);
+    const roomBytes = roomBytesOf(this.#port.client.core);
+    const encoded = encodeArgument(address, "event", event, roomBytes);
+    const result = await this.#call(address, encoded, options, fittingClaim(sender, roomBytes - encoded.length));
     if (result === null) throw notFound(address);
     return viewIn(result);
   }
@@ -151,11 +167,11 @@ export class LiveKindHandle implements LiveActorsOf {
     return new RoomHandle(this.#port, this.#definition, name) as Room<AnyStateMachine, Meta>;
   }
 
-  #call(address: Address, event: Uint8Array | null, options: LiveSendOptions): Promise<Result | null> {
+  #call(address: Address, event: Uint8Array | null, options: LiveSendOptions, sender?: string): Promise<Result | null> {
     const { queueMax } = this.#definition.settings;
     const { kind, id } = address;
     return this.#port.calls.call(
-      { kind, id, event, idempotencyKey: options.idempotencyKey ?? null, queueMax },
+      { kind, id, event, idempotencyKey: options.idempotencyKey ?? null, sender, queueMax },
       options,
     );
   }

@@ -8,6 +8,7 @@
 import { LinkedSet } from "../../base/linked-map.js";
 import { runDetached } from "../../base/async-context.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
+import { claimBytesOf } from "../../tree/statechart/sender-claims.js";
 import { senderOf } from "../../tree/statechart/step-marks.js";
 import type { LiveRoute } from "../directory/live-protocol.js";
 import { answerItem, answerItems } from "./answer-send.js";
@@ -77,7 +78,7 @@ export class LiveCalls {
 
   /** Resolves with null if there is no actor. @throws ActorError, InvalidOptionError, NodeEndedError, the signal's reason */
   async call(call: LiveCall, options: LiveCallOptions): Promise<Result | null> {
-    const { kind, id, event, idempotencyKey, queueMax } = call;
+    const { kind, id, event, idempotencyKey, sender, queueMax } = call;
     const { core } = this.#client;
     const key = keyOf(call);
     const queue = this.#queues.get(key) ?? {
@@ -100,7 +101,7 @@ export class LiveCalls {
     const actor = this.#queues.has(key) ? undefined : this.#actors.get(call);
     if (actor?.answersAtOnce === true) {
       // Queued, it could be overtaken by a later event through the actor's handle.
-      const item = { number: ++this.#numbers, event, idempotencyKey };
+      const item = { number: ++this.#numbers, event, idempotencyKey, sender };
       return answerItem(actor, core.boot, senderOf(core.path), item, roomBytesOf(core));
     }
     const name = event === null ? "get" : "send";
@@ -112,6 +113,7 @@ export class LiveCalls {
         number: ++this.#numbers,
         event,
         idempotencyKey,
+        sender,
         sentTo: null,
         name,
         timeoutMs,
@@ -191,7 +193,7 @@ export class LiveCalls {
     const isRepeated = batch.some(({ sentTo }) => sentTo !== null);
     const fresh = batch.filter(({ sentTo, event }) => sentTo === null && event !== null);
     for (const pending of fresh) pending.sentTo = route;
-    const items = batch.map(({ number, event, idempotencyKey }) => ({ number, event, idempotencyKey }));
+    const items = batch.map(itemOf);
     const sentAtMs = core.now();
     let results: readonly Result[] | null;
     try {
@@ -222,14 +224,14 @@ export class LiveCalls {
     let roomBytes = roomBytesOf(this.#client.core);
     for (const pending of queue.calls) {
       if (batch.length === BATCH_MAX || roomBytes <= 0 || pending.number > lastNumber) break;
-      const { sentTo, event, idempotencyKey } = pending;
+      const { sentTo, event, idempotencyKey, sender } = pending;
       if (sentTo !== null && (sentTo.boot !== route.boot || sentTo.serial !== route.serial)) {
         this.#gone(queue, pending); // LC2
         continue;
       }
       if (batch.length === 0 && skip(queue, pending)) continue;
       if (batch.length >= (queue.batchLimit?.eventsMax((batch[0] ?? pending).timeoutMs) ?? Infinity)) break;
-      roomBytes -= ITEM_BYTES + (event?.length ?? 0) + 3 * (idempotencyKey?.length ?? 0);
+      roomBytes -= ITEM_BYTES + (event?.length ?? 0) + 3 * (idempotencyKey?.length ?? 0) + claimBytesOf(sender);
       batch.push(pending);
     }
     return batch;
@@ -259,6 +261,10 @@ export class LiveCalls {
     queue.calls.clear();
     return false;
   }
+}
+
+function itemOf({ number, event, idempotencyKey, sender }: Pending): SendItem {
+  return sender === undefined ? { number, event, idempotencyKey } : { number, event, idempotencyKey, sender };
 }
 
 /** Takes the call out of its queue at once, so that its outcome stays true (LC3). An answered call has already left it. */

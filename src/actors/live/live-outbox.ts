@@ -12,6 +12,7 @@ import type { Endpoint } from "../../tree/node/node.js";
 import { runtimeOf } from "../../tree/node/runtime-of.js";
 import { routerOf } from "../cluster/actors.js";
 import { isTransient } from "../cluster/directory-client.js";
+import type { MachineMessage } from "../kind/messenger.js";
 import { LastMessages } from "./last-messages.js";
 import type { LiveSender } from "./live-senders.js";
 
@@ -22,9 +23,8 @@ const FIRST_VERDICT_WAIT_MS = 60_000;
 const ASK_PAUSE_MS = 250;
 const OF_THE_VIEW: ReadonlySet<string> = new Set(["ACTOR_NOT_STORABLE", "ACTOR_TOO_LARGE"]);
 
-export interface LiveMessage {
+export interface LiveMessage extends MachineMessage {
   readonly kind: string;
-  readonly id: string;
   readonly event: AnyEventObject;
 }
 
@@ -56,7 +56,7 @@ class LiveOutbox {
   }
 
   /** `asDurable` is given for a kind's bare name, which a durable kind of another process may have too. */
-  send({ kind, id, event }: LiveMessage, sender: LiveSender, asDurable?: (copy: AnyEventObject) => void): void {
+  send({ kind, id, event, sender }: LiveMessage, send: LiveSender, asDurable?: (copy: AnyEventObject) => void): void {
     const copy = copyOfEvent(event);
     // An event that gives the kind itself waits too, so that it overtakes none that gave the name.
     const verdict = asDurable === undefined ? this.#verdicts.get(kind)?.isLive : this.#isLive(kind);
@@ -65,7 +65,7 @@ class LiveOutbox {
       if (asDurable !== undefined && isLive === false) return asDurable(copy);
       // A receiver in this process would otherwise take its step inside the sender's.
       await new Promise<void>((resolve) => this.#node.clock.defer(resolve));
-      return sender(this.#node, id, copy);
+      return send(this.#node, { id, event: copy, sender });
     };
     const drop = (error: unknown): void => {
       const wasApplied = OF_THE_VIEW.has(codeOf(error)) && propertyOf(error, "outcome") === "unknown";

@@ -2,10 +2,10 @@
  * How `sendToActor` reaches the live kinds that this process has declared. `liveKind` enters each kind here, so that a
  * program without live actors does not load their code.
  */
-import type { AnyEventObject } from "xstate";
 import type { Endpoint } from "../../tree/node/node.js";
+import type { MachineMessage } from "../kind/messenger.js";
 
-export type LiveSender = (node: Endpoint, id: string, event: AnyEventObject) => Promise<unknown>;
+export type LiveSender = (node: Endpoint, message: MachineMessage) => Promise<unknown>;
 
 /** By the kind's name, of which the latest declaration counts, and by its settings. */
 export const liveSenders = { byName: new Map<string, LiveSender>(), bySettings: new WeakMap<object, LiveSender>() };

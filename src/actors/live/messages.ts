@@ -33,6 +33,8 @@ export interface SendItem {
   /** The encoded event, or null to read the view. */
   readonly event: Uint8Array | null;
   readonly idempotencyKey: string | null;
+  /** The claim (`sender-claims.ts`) of an event from a machine. A replica of 0.11.0 ignores it. */
+  readonly sender?: string | undefined;
 }
 
 export interface SendRequest extends Target {

@@ -13,7 +13,7 @@ import type { ActorRecord } from "./steps/record.js";
 import type { Stepper } from "./steps/stepper.js";
 import type { Call, Cause, Change } from "./steps/steps.js";
 import { describePause } from "./steps/supervision.js";
-import { explanationOf, viewOf, type WithCrash } from "./views.js";
+import { type ExplainExtras, explanationOf, type ForTools, stepsOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
 export interface Callee {
@@ -90,7 +90,7 @@ function applyEvent(kind: string, stepper: Stepper, call: Call, head: ActorRecor
   if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
   if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${describePause(head)}`);
-  const cause: Cause = { source: "caller", event, meta: call.meta, key: call.key };
+  const cause: Cause = { source: "caller", event, meta: call.meta, key: call.key, sender: call.sender };
   const change = stepper.attempt({ type: "event", event }, cause, head);
   return change instanceof StepFailure ? failureError(kind, id, `the event ${event.type}`, change) : change;
 }
@@ -135,10 +135,15 @@ async function answerUnapplied(
   call.reject(new ActorError({ code: "ACTOR_KEY_REUSED", kind, id, reason }));
 }
 
-function explanationFor(context: ShardContext, call: Call, record: ActorRecord): ActorView & WithCrash {
+function explanationFor(context: ShardContext, call: Call, record: ActorRecord): ActorView & ForTools {
   const explanation = explanationOf(context.kind, record);
-  const crash = call.argument === true ? reportOnDemand(context, record) : null;
-  return crash === null ? explanation : { ...explanation, crash };
+  const extras = call.argument as ExplainExtras | null | undefined;
+  const crash = extras?.withCrash === true ? reportOnDemand(context, record) : null;
+  return {
+    ...explanation,
+    ...(extras?.withSteps === true && { steps: stepsOf(context.kind, record) }),
+    ...(crash !== null && { crash }),
+  };
 }
 
 function answerOf(context: ShardContext, call: Call, record: ActorRecord, change: Change): ActorView {

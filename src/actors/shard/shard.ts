@@ -43,7 +43,7 @@ import {
 } from "./steps/steps.js";
 import { TaskStreams } from "./streams/task-streams.js";
 import { Streams } from "./streams/streams.js";
-import { withUndelivered } from "./views.js";
+import { type ExplainExtras, withUndelivered } from "./views.js";
 import { Waker } from "./residents/waker.js";
 import { WindDown } from "./invocations/wind-down.js";
 
@@ -151,9 +151,9 @@ export class Shard {
     return this.#ask(id, "get", { event: undefined });
   }
 
-  /** With `withCrash`, the answer may have the field of `WithCrash`. */
-  async explain(id: string, { withCrash = false } = {}): Promise<ActorExplanation> {
-    const explanation = await this.#ask<ActorExplanation>(id, "explain", { event: withCrash });
+  /** With `extras`, the answer may have the fields of `ForTools`. */
+  async explain(id: string, extras?: ExplainExtras): Promise<ActorExplanation> {
+    const explanation = await this.#ask<ActorExplanation>(id, "explain", { event: extras });
     const parkedMessages = explanation.parkedMessages + (this.#overflows.get(id)?.size ?? 0);
     const stored = withUndelivered({ ...explanation, parkedMessages }, this.#outbox.undeliveredOf(id));
     const wait = this.#residents.catchUpOf(id)?.explanation;

@@ -3,6 +3,9 @@ import type { StateValue } from "xstate";
 import { handoffOf, MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
 import { copyIfSmall } from "../../tree/protocol/payload-copy.js";
 import { describeMachine, takesEvents } from "../../tree/statechart/describe.js";
+import { recordedRefusal } from "../../tree/statechart/refusing-guards.js";
+import { recordedMarks } from "../../tree/statechart/step-marks.js";
+import type { StepRecord } from "../../tree/statechart/step-record.js";
 import type { StepResult } from "../statechart/durable-actor.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../statechart/snapshot-codec.js";
 import { innermostStates } from "../../tree/statechart/view.js";
@@ -17,8 +20,24 @@ export interface Content {
   readonly output?: unknown;
 }
 
-/** What an explanation gains if a tool asks for it. A host of 0.11.0 ignores that question. */
-export interface WithCrash {
+/** What a tool asks for beside an explanation. A host of 0.11.0 ignores it. */
+export interface ExplainExtras {
+  /** Asks for `crash`, for which the host takes the step again that has paused the actor. */
+  readonly withCrash?: boolean;
+  /** Asks for `steps`. */
+  readonly withSteps?: boolean;
+}
+
+/** What a `StepRecord` says of an event beside its type and state. */
+export type StepDetail = Pick<StepRecord, "source" | "isFromMachine" | "isHandled" | "refusedBy"> & {
+  /** True for an ignored event of another version of the machine, whose guards are not known. */
+  readonly isRefusalUnknown?: boolean;
+};
+
+/** What an explanation gains by `ExplainExtras`. */
+export interface ForTools {
+  /** One for each of the `recentEvents`, in their order. Senders are known only since the actor was last loaded. */
+  readonly steps?: readonly StepDetail[];
   /** The JSON of the report of the step that has paused the actor. */
   readonly crash?: string;
 }
@@ -92,6 +111,21 @@ export function explanationOf(kind: ActorKind, record: ActorRecord): ActorExplan
     })),
   };
   return { ...viewOf(record), ...structuredClone(details) };
+}
+
+export function stepsOf({ machine, version }: ActorKind, record: ActorRecord): StepDetail[] {
+  const events = decodeRecentEvents(record.recent);
+  const migration = events.findLastIndex(([type, source]) => source === "runtime" && type === "migrated");
+  const firstOfMachine = record.version === version ? migration + 1 : events.length;
+  return events.map(([type, , , value, receipt], place) => {
+    const isIgnored = typeof receipt === "number" && !isHandledBy(receipt);
+    const marks = recordedMarks({ isIgnored, sender: record.recent.senders.at(place - events.length) ?? null });
+    if (!isIgnored) return marks;
+    return {
+      ...marks,
+      ...(place < firstOfMachine ? { isRefusalUnknown: true } : recordedRefusal(machine, value, type)),
+    };
+  });
 }
 
 function linkOf(record: ActorRecord, serial: number): { readonly handoff?: ActorHandoff } {

@@ -4,10 +4,11 @@ import { actors } from "../../actors/cluster/actors.js";
 import { KindHandle } from "../../actors/cluster/actors-of.js";
 import type { ActorsOf, KindInfo } from "../../actors/cluster/api.js";
 import type { ActorCount } from "../../actors/cluster/queries.js";
-import type { ActorPause, ActorRetry, ActorView } from "../../actors/kind/views.js";
+import type { ActorExplanation, ActorPause, ActorRetry, ActorView } from "../../actors/kind/views.js";
+import type { ForTools } from "../../actors/shard/views.js";
 import { WrongStateError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
-import { sourceName } from "../../tree/statechart/describe.js";
+import { type MachineChart, sourceName } from "../../tree/statechart/describe.js";
 import { activeStates } from "../../tree/statechart/view.js";
 import { reportPayloadOf } from "./crashes.js";
 import { ACTOR_FILTER, countOptionsOf } from "./actor-filter.js";
@@ -19,6 +20,7 @@ import { reading, serviceAction, type Source } from "./source.js";
 
 const KIND = { kind: param.text };
 const ACTOR = { ...KIND, id: param.text };
+const EXTRAS = { withCrash: true, withSteps: true };
 const DISCARDABLE: ReadonlySet<ActorPause["cause"]> = new Set(["timer", "message"]);
 
 /** A count is kept for a millisecond per so many actors, so a kind with a million is counted every ten seconds. */
@@ -67,7 +69,7 @@ export const ACTOR_READINGS = {
   /** Events are listed newest first. `failedAtMs` is the time of the latest that reports a failed invocation. */
   actor: reading(ACTOR, async (source, { kind, id }) => {
     const [actor, chart] = await ifHosted(source, kind, (handle) =>
-      Promise.all([KindHandle.explainWithCrash(handle, id, source.within), handle.describe(source.within)]),
+      Promise.all([KindHandle.explainForTools(handle, id, EXTRAS, source.within), handle.describe(source.within)]),
     );
     const { status, version, revision, createdAtMs, updatedAtMs, summary, pause, parkedMessages, host, shard } = actor;
     const work = actor.invocations.flatMap(({ handoff }) => handoff ?? []);
@@ -108,13 +110,7 @@ export const ACTOR_READINGS = {
         ...(handoff && { handoff }),
         retry: shownRetry(retry),
       })),
-      events: actor.recentEvents.toReversed().map(({ type, source: cause, atMs, value, isHandled }) => ({
-        atMs,
-        event: eventText(chart, type),
-        state: stateText(value),
-        cause,
-        ...(isHandled !== undefined && { isHandled }),
-      })),
+      events: shownEvents(chart, actor),
       failedAtMs: actor.recentEvents.findLast(({ type }) => type.startsWith("xstate.error."))?.atMs ?? null,
     };
   }),
@@ -236,6 +232,26 @@ async function summaryOf(source: Source, info: KindInfo) {
 
 function hostsOf({ hosts }: KindInfo) {
   return hosts.map(({ shards, ...host }) => ({ ...host, shards: shards.length }));
+}
+
+/** Newest first. */
+function shownEvents(chart: MachineChart, { recentEvents, steps }: ActorExplanation & ForTools) {
+  const events = recentEvents.map(({ type, source: cause, atMs, value, isHandled }, place) => {
+    // A host of 0.11.0 sends no steps.
+    const { source, isFromMachine, refusedBy, isRefusalUnknown } = steps?.[place] ?? { isRefusalUnknown: true };
+    return {
+      atMs,
+      event: eventText(chart, type),
+      state: stateText(value),
+      cause,
+      ...(isHandled !== undefined && { isHandled }),
+      ...(source !== undefined && { source }),
+      ...(isFromMachine === true && { isFromMachine }),
+      ...(refusedBy !== undefined && { refusedBy }),
+      ...(isHandled === false && isRefusalUnknown === true && { isRefusalUnknown }),
+    };
+  });
+  return events.toReversed();
 }
 
 function shownRetry(retry: ActorRetry | null) {

@@ -17,6 +17,12 @@ export function restartsIn(meta: Readonly<Record<string, string>> | null): numbe
   return Number.isSafeInteger(restarts) && restarts > 0 ? restarts : 0;
 }
 
+/**
+ * The header of a one-way call whose events come from the caller's live or durable actors: a JSON list with the `kind/id`
+ * of each event's sender, or with null. A node of 0.11.0 ignores it.
+ */
+export const SENDERS = "ft-senders";
+
 /** The payload `result` of a farewell. */
 export interface MachineResult {
   readonly output?: unknown;

@@ -18,12 +18,13 @@ import { propertyOf, textOf } from "../../../base/mishaps.js";
 import { CallWindow } from "../../../tree/calls/call-window.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import { decodePayload, encodePayload, payloadBytes } from "../../../tree/protocol/payload.js";
+import { claimedSender } from "../../../tree/statechart/sender-claims.js";
 import { onAbort } from "../../../base/shared-listeners.js";
 import type { Answered } from "../../shard/steps/steps.js";
 import { stepsMsOf, Stopwatch } from "../../shard/steps/stopwatch.js";
 import { CallQueue } from "./call-queue.js";
 import { attemptInParts } from "./large-answers.js";
-import type { ActorOperation, ActorRequest, ItemResult } from "../messages.js";
+import type { ActorOperation, ActorRequest, ItemResult, RequestItem } from "../messages.js";
 import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
 import type { Attempt, LocalHost, Router } from "./router.js";
 import { FIRST_HOST_MS, unknownKind } from "./waits.js";
@@ -124,6 +125,7 @@ export class ActorCalls implements PendingCallPort {
     const open = host?.openShard(shard);
     if (host === null || open === undefined || !this.#tryEnter(this.#windowOf(shard))) return false;
     const { id, key, data, meta } = pending;
+    const sender = claimedSender(pending.sender, this.#router.caller);
     const stopwatch = new Stopwatch();
     // The shard calls these in the middle of its own work, so they must not give it another call at once.
     const caller: Answered = {
@@ -132,7 +134,7 @@ export class ActorCalls implements PendingCallPort {
     };
     pending.isInFlight = true;
     try {
-      open.sendFor(caller, id, { event: decodePayload(data, "input"), key: key ?? undefined, meta, stopwatch });
+      open.sendFor(caller, id, { event: decodePayload(data, "input"), key: key ?? undefined, meta, sender, stopwatch });
     } catch (error) {
       caller.reject(error);
     }
@@ -305,7 +307,7 @@ export class ActorCalls implements PendingCallPort {
   #attempt(shard: number, batch: readonly PendingCall[], window: CallWindow | null): Promise<BatchAttempt | null> {
     if (batch.length === 0) return Promise.resolve(null);
     const { id, operation } = batch[0] as PendingCall;
-    const items = batch.map(({ key, data, meta }) => ({ key, data: payloadBytes(data), meta })); // AQ2
+    const items = batch.map(itemOf); // AQ2
     const request: ActorRequest = { id, items, takesParts: true };
     for (const pending of batch) pending.isInFlight = true;
     const attempt: Promise<BatchAttempt> = attemptInParts(this.#router, shard, operation, request); // AQ5
@@ -347,6 +349,11 @@ export class ActorCalls implements PendingCallPort {
   ): ActorError {
     return new ActorError({ code, kind: this.#router.kind, id, reason, outcome });
   }
+}
+
+function itemOf({ key, data, meta, sender }: PendingCall): RequestItem {
+  const item = { key, data: payloadBytes(data), meta };
+  return sender === undefined ? item : { ...item, sender };
 }
 
 function settle(pending: PendingCall, result: ItemResult): void {

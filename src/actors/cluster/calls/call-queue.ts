@@ -3,6 +3,7 @@
  * the queue, and because most queues hold one call, for which a set costs several times as much.
  */
 import { LinkedList } from "../../../../machines/state/linked-list.js";
+import { claimBytesOf } from "../../../tree/statechart/sender-claims.js";
 import type { ActorOperation } from "../messages.js";
 import type { ActorShedder } from "./actor-shedder.js";
 import { type AnsweredRequest, BatchLimit } from "./batch-limit.js";
@@ -58,7 +59,7 @@ function limitedAs(operation: ActorOperation): ActorOperation {
   return operation === "createAndSend" ? "send" : operation;
 }
 
-function bytesOf({ data, key, meta }: PendingCall): number {
+function bytesOf({ data, key, meta, sender }: PendingCall): number {
   const texts = Buffer.byteLength(key ?? "") + (meta === undefined ? 0 : Buffer.byteLength(JSON.stringify(meta)));
-  return ITEM_BYTES + data.length + texts;
+  return ITEM_BYTES + data.length + texts + claimBytesOf(sender);
 }

@@ -29,6 +29,7 @@ export class PendingCall implements ActorCall {
   readonly key: string | null;
   readonly data: Payload;
   readonly meta: ActorCall["meta"];
+  readonly sender: string | undefined;
   readonly answer: Promise<unknown>;
   readonly startedAtMs: number;
   readonly timeoutMs: number;
@@ -58,6 +59,7 @@ export class PendingCall implements ActorCall {
     this.key = call.key;
     this.data = call.data;
     this.meta = call.meta;
+    this.sender = call.sender;
     this.answer = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;

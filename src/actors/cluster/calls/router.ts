@@ -20,6 +20,7 @@ import { propertyOf, textOf, toError } from "../../../base/mishaps.js";
 import { actorOperation, type KindListing } from "../../directory/protocol.js";
 import { type DeathEvidence, deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
+import { type Sender, senderOf } from "../../../tree/statechart/step-marks.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Shard } from "../../shard/shard.js";
 import { askDirectory, inBackground, isTransient } from "../directory-client.js";
@@ -32,7 +33,7 @@ import { toEnvelope } from "./envelopes.js";
  * Its answers are not copied, so they must share nothing with its actors or its state.
  */
 export interface LocalHost {
-  answer(operation: HostOperation, input: unknown, call: HostCall): Promise<Reply<unknown>>;
+  answer(operation: HostOperation, input: unknown, call: HostCall, caller: Sender | null): Promise<Reply<unknown>>;
   /** The shard, if this host has it open. */
   openShard(shard: number): Shard | undefined;
   /** What `answer` gives for a call that the shard has rejected. @throws an error that is no `ActorError` */
@@ -94,6 +95,8 @@ export class Router {
   readonly runtime: NodeRuntime;
   /** Aborts when the node has ended. */
   readonly ended: AbortSignal;
+  /** The node in whose name it calls. */
+  readonly caller: Sender | null;
   local: LocalHost | null = null;
   /** True while the root says that the kind has never had a host. */
   isUnknown = false;
@@ -121,6 +124,7 @@ export class Router {
     this.kind = kind;
     this.runtime = runtime;
     this.ended = ended;
+    this.caller = senderOf(proxy?.caller ?? runtime.core.path);
     this.#deaths = deathEvidenceOf(runtime.core);
     const forget = this.#deaths?.listen(({ path }) => {
       for (const route of this.#routes) if (route.path === path) route.timeouts ||= 1;
@@ -239,7 +243,12 @@ export class Router {
     const local = proxy?.router.runtime === this.runtime ? proxy.router.local : this.local;
     try {
       if (path === core.path && local !== null) {
-        const answer = local.answer(operation, input, { signal: signal ?? this.ended, remainingMs: forever });
+        const answer = local.answer(
+          operation,
+          input,
+          { signal: signal ?? this.ended, remainingMs: forever },
+          this.caller,
+        );
         return (signal === undefined ? answer : unlessAborted(answer, signal)) as Promise<Reply<Value>>;
       }
       const timeoutMs = holdMs + exponentialDelayMs(this.#firstAttemptMs, ATTEMPT_MAX_MS, route.timeouts);

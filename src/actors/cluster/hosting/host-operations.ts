@@ -10,12 +10,15 @@ import { isMeta, isUint } from "../../../tree/protocol/fields.js";
 import { decodePayload } from "../../../tree/protocol/payload.js";
 import { describeMachine } from "../../../tree/statechart/describe.js";
 import { warnOfUnlistedRoutes } from "../../../tree/statechart/routes-option.js";
+import { claimedSender } from "../../../tree/statechart/sender-claims.js";
+import type { Sender } from "../../../tree/statechart/step-marks.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
 import type { MessageBatch } from "../../shard/ports.js";
 import type { Shard } from "../../shard/shard.js";
 import type { SentEvent } from "../../shard/steps/steps.js";
 import { Stopwatch, withStepsMs } from "../../shard/steps/stopwatch.js";
+import type { ExplainExtras } from "../../shard/views.js";
 import { isKnownFilter } from "../../state/filter.js";
 import { isStorableName } from "../../state/names.js";
 import type { KindStore } from "../../state/state.js";
@@ -58,7 +61,7 @@ const APPLY: Readonly<Record<Exclude<ActorOperation, "send" | "createAndSend">, 
   create: (shard, id, { event: input, key, meta }) => shard.create(id, input, key, meta),
   import: (shard, id, { event: snapshot, key, meta }) => shard.import(id, snapshot as Uint8Array, key, meta),
   get: (shard, id) => shard.get(id),
-  explain: (shard, id, { event: withCrash }) => shard.explain(id, { withCrash: withCrash === true }),
+  explain: (shard, id, { event: extras }) => shard.explain(id, extras as ExplainExtras | undefined),
   history: (shard, id, { event: request }) =>
     isHistoryRequest(request) ? shard.history(id, request) : Promise.reject(malformed("history")),
   resume: (shard, id, { event: discard, key, meta }) => shard.resume(id, { discard: discard === true }, key, meta),
@@ -84,18 +87,18 @@ export class HostOperations implements LocalHost {
   }
 
   /** @throws InvalidInput */
-  answer(operation: HostOperation, input: unknown, call: HostCall): Promise<Reply<unknown>> {
+  answer(operation: HostOperation, input: unknown, call: HostCall, caller: Sender | null): Promise<Reply<unknown>> {
     if (typeof input !== "object" || input === null) throw malformed(operation);
     if (isPartRequest(input)) return Promise.resolve(this.#held.nextPart(operation, input));
     const isLocal = call.remainingMs() === Infinity;
-    if (isLocal || (input as TakesParts).takesParts !== true) return this.#answer(operation, input, call);
+    if (isLocal || (input as TakesParts).takesParts !== true) return this.#answer(operation, input, call, caller);
     // A poll adds little, and the changes that wait for it would pile up.
     if (this.#held.isFull && operation !== "watch")
       return Promise.resolve({ owner: null, why: "holds too many answers that their callers have not fetched" });
-    return this.#answer(operation, input, call).then((reply) => this.#held.firstPart(operation, reply));
+    return this.#answer(operation, input, call, caller).then((reply) => this.#held.firstPart(operation, reply));
   }
 
-  #answer(operation: HostOperation, input: object, call: HostCall): Promise<Reply<unknown>> {
+  #answer(operation: HostOperation, input: object, call: HostCall, caller: Sender | null): Promise<Reply<unknown>> {
     switch (operation) {
       case "watch":
         return this.#watch(input as WatchPoll, call);
@@ -112,7 +115,7 @@ export class HostOperations implements LocalHost {
       case "deadLetters":
         return this.#query(operation, input as Query, call);
       default:
-        return this.#apply(operation, input as ActorRequest);
+        return this.#apply(operation, input as ActorRequest, caller);
     }
   }
 
@@ -127,15 +130,20 @@ export class HostOperations implements LocalHost {
     return { error: isPassing ? { ...detailsOf(error), code: "ACTOR_UNAVAILABLE" } : detailsOf(error) };
   }
 
-  #apply(operation: ActorOperation, { id, items }: ActorRequest): Promise<Reply<readonly ItemResult[]>> {
+  #apply(
+    operation: ActorOperation,
+    { id, items }: ActorRequest,
+    caller: Sender | null,
+  ): Promise<Reply<readonly ItemResult[]>> {
     if (!isStorableName(id) || !isList(items) || !items.every(isItem)) throw malformed(operation);
     const number = shardOf(id, this.#store.shards);
     const stopwatch = new Stopwatch();
     // Each item is an event, an input or an option.
-    const calls = items.map(({ data, key, meta }) => ({
+    const calls = items.map(({ data, key, meta, sender }) => ({
       event: decodePayload(data, "input"),
       key: key ?? undefined,
       meta,
+      sender: claimedSender(sender, caller),
       stopwatch,
     }));
     const open = this.openShard(number);

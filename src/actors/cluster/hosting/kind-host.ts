@@ -15,6 +15,7 @@ import type { MessagePort, ShardLimits, ShardObserver, ShardStats } from "../../
 import { Shard } from "../../shard/shard.js";
 import { Tracing } from "../../shard/tracing.js";
 import type { KindStore, ShardStore } from "../../state/state.js";
+import { senderOf } from "../../../tree/statechart/step-marks.js";
 import { hasDeparted } from "./departures.js";
 import { inBackground } from "../directory-client.js";
 import { withinGeneration } from "../storage/generations.js";
@@ -154,7 +155,9 @@ export class KindHost {
     const handlerOf = (operation: HostOperation): PreparedHandler => {
       return (input, invocation) => {
         if (operation === "watch") executor.park(invocation.id);
-        return this.#operations.answer(...openEnvelope(operation, input), invocation);
+        const { origin } = invocation;
+        const caller = senderOf(origin === null ? router.runtime.core.commander : origin.caller);
+        return this.#operations.answer(...openEnvelope(operation, input), invocation, caller);
       };
     };
     const handlers = new Map(HOST_OPERATIONS.map((each) => [actorOperation(kind.name, each), handlerOf(each)]));

@@ -6,6 +6,8 @@ import type { Meta } from "../../../tree/protocol/messages.js";
 import { decodeOrNull, decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { routeProblem } from "../../../tree/statechart/own-routes.js";
+import { claimedActor } from "../../../tree/statechart/sender-claims.js";
+import type { Sender } from "../../../tree/statechart/step-marks.js";
 import { eventProblem } from "../../../tree/statechart/view.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
@@ -145,6 +147,12 @@ export function postedAtMs(data: Uint8Array): number | undefined {
 /** As `postedAtMs`, for a decoded message. */
 export function postTimeOf(message: Message | null): number | undefined {
   return message?.from?.kind === "" ? message.sentAtMs : undefined;
+}
+
+/** Null for a post. */
+export function senderIn(message: Message | null): Sender | null {
+  const { kind, id } = message?.from ?? {};
+  return typeof kind === "string" && typeof id === "string" ? claimedActor(`${kind}/${id}`) : null;
 }
 
 export async function checkMessage(

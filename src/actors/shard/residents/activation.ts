@@ -53,6 +53,7 @@ export function newActor(around: Surroundings, id: string, incarnation: string, 
   const { machine, settings } = around.kind;
   return new DurableActor({
     machine,
+    kind: around.kind.name,
     id,
     name: incarnation,
     maxMicrosteps: settings.maxMicrosteps,

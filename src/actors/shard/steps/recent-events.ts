@@ -4,6 +4,7 @@ import { shardOf } from "../../../../machines/actors/placement.js";
 import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
 import { survey } from "../../../tree/protocol/well-formed.js";
 import { Writer } from "../../../tree/protocol/writer.js";
+import type { Sender } from "../../../tree/statechart/step-marks.js";
 import { KEPT_SLAB_BYTES } from "../../statechart/snapshot-codec.js";
 import type { StepSource } from "../../kind/views.js";
 
@@ -16,14 +17,19 @@ export type Recent = readonly [
   receipt?: number | undefined,
 ];
 
+const NO_SENDERS: readonly never[] = [];
+
 export class RecentEvents {
   readonly count: number;
   /** The encoded events, the oldest first, without the header of a list. */
   readonly bytes: Uint8Array;
+  /** Those of the last events, the oldest first. They are not stored, so a loaded actor has none. */
+  readonly senders: readonly (Sender | null)[];
 
-  constructor(count: number, bytes: Uint8Array) {
+  constructor(count: number, bytes: Uint8Array, senders: RecentEvents["senders"] = NO_SENDERS) {
     this.count = count;
     this.bytes = bytes;
+    this.senders = senders;
   }
 }
 
@@ -39,9 +45,10 @@ export function toRecentEvents(events: readonly Recent[]): RecentEvents {
 
 /** Appends an event, whose type must be well-formed, and drops the oldest ones beyond `countMax`. */
 export function withEvent(
-  { count, bytes }: RecentEvents,
+  { count, bytes, senders }: RecentEvents,
   [type, source, atMs, value, receipt]: Recent,
   countMax: number,
+  sender: Sender | null = null,
 ): RecentEvents {
   if (countMax === 0) return NO_RECENT_EVENTS;
   const state = typeof value === "string" && value.isWellFormed() ? value : encodePayload(value, "the state");
@@ -55,7 +62,20 @@ export function withEvent(
   if (typeof state === "string") writer.text(state);
   else writer.raw(state);
   if (receipt !== undefined) writer.number(receipt);
-  return new RecentEvents(Math.min(count + 1, countMax), writer.take());
+  return new RecentEvents(Math.min(count + 1, countMax), writer.take(), withSender(senders, sender, countMax));
+}
+
+/** An actor with one steady sender keeps its list, and equal senders share one object. */
+function withSender(
+  senders: RecentEvents["senders"],
+  sender: Sender | null,
+  countMax: number,
+): RecentEvents["senders"] {
+  if (sender === null && senders.length === 0) return senders;
+  const known = sender && senders.find((each) => each?.name === sender.name && each.isMachine === sender.isMachine);
+  const isFull = senders.length >= countMax;
+  if (isFull && senders.every((each) => each === known)) return senders;
+  return senders.slice(isFull ? 1 : 0).concat([known ?? sender]);
 }
 
 /** Stands for the hash of an event without a key. No key has it, so 0.4.0 takes the event for no call's. */

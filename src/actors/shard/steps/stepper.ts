@@ -31,6 +31,7 @@ import {
   type EncodedMessage,
   encodeOutgoing,
   postTimeOf,
+  senderIn,
   sizeProblem,
   type Undeliverable,
 } from "../messages/messages.js";
@@ -354,7 +355,7 @@ export class Stepper {
     if (event === undefined) {
       return this.add({ record: base, deadLetters: this.#undeliverable(head.parked.slice(0, 1), "it cannot be read") });
     }
-    const step: Cause = { source: "message", event, meta: isMeta(meta) ? meta : undefined };
+    const step: Cause = { source: "message", event, meta: isMeta(meta) ? meta : undefined, sender: senderIn(message) };
     const change = this.attempt({ type: "event", event, eventMs: postTimeOf(message) }, step, base);
     if (change instanceof StepFailure)
       this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: event.type, step }, change, undefined);
@@ -481,7 +482,7 @@ export class Stepper {
 
   #revise(
     base: ActorRecord,
-    { source, event, key }: Cause,
+    { source, event, key, sender }: Cause,
     stepped: Stepped = base,
     value: StateValue = contentOf(stepped.snapshot).value,
     updatedAtMs: number = this.#timeAfter(base),
@@ -490,7 +491,7 @@ export class Stepper {
     const { recentEvents } = this.#context.kind.settings;
     const receipt = isHandled === undefined ? undefined : receiptOf(key, isHandled);
     const type = shortened(event.type, 100);
-    const recent = withEvent(base.recent, [type, source, updatedAtMs, value, receipt], recentEvents);
+    const recent = withEvent(base.recent, [type, source, updatedAtMs, value, receipt], recentEvents, sender);
     return new Revision(base, stepped, updatedAtMs, recent, value);
   }
 }

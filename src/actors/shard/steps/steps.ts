@@ -2,6 +2,7 @@
 import type { AnyEventObject } from "xstate";
 import type { Settlers } from "../../../base/async/settlers.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
+import type { Sender } from "../../../tree/statechart/step-marks.js";
 import type { Effect } from "../../statechart/durable-logic.js";
 import type { InvocationReport } from "../../statechart/invocation.js";
 import type { ActorPath } from "../../statechart/snapshot-codec.js";
@@ -22,6 +23,8 @@ export interface SentEvent {
   readonly key?: string | undefined;
   /** The headers of the caller's trace. */
   readonly meta?: Meta | undefined;
+  /** Who has sent the event, if that is known. */
+  readonly sender?: Sender | null | undefined;
   /** What the actor must match for a `resume` or `delete` to apply. */
   readonly filter?: ActorFilter | undefined;
   /** The option `create` of `send`. */
@@ -50,12 +53,13 @@ export class Call {
   readonly type: CallType;
   /**
    * The input of `create`, the snapshot of `import`, the event of `send` as `Validated`, whether `resume` discards, or
-   * whether `explain` adds a crash report.
+   * the `ExplainExtras` of `explain`.
    */
   argument: unknown;
   readonly key: string | undefined;
   /** The headers of the caller's trace. */
   readonly meta: Meta | undefined;
+  readonly sender: Sender | null;
   readonly filter: ActorFilter | undefined;
   readonly create: Creation | undefined;
   readonly stopwatch: Stopwatch | undefined;
@@ -72,7 +76,7 @@ export class Call {
 
   constructor(
     type: CallType,
-    { event, key, meta, filter, create, stopwatch }: SentEvent,
+    { event, key, meta, sender = null, filter, create, stopwatch }: SentEvent,
     caller: Answered,
     after?: Call,
   ) {
@@ -80,6 +84,7 @@ export class Call {
     this.argument = event;
     this.key = key;
     this.meta = meta;
+    this.sender = sender;
     this.filter = filter;
     this.create = create;
     this.stopwatch = stopwatch;
@@ -195,6 +200,8 @@ export interface Cause {
   readonly isPosted?: boolean;
   /** The headers of the trace that the step continues. */
   readonly meta?: Meta | undefined;
+  /** Of a call or a message, if it is known. It is not stored. */
+  readonly sender?: Sender | null;
   /** Of a timer. */
   readonly dueAtMs?: number;
   /** The idempotency key of a caller's event. */

@@ -2,9 +2,14 @@
 import { textOf } from "../../../base/mishaps.js";
 import type { Clock } from "../../../base/time/clock.js";
 import { mustPause, yielded } from "../../../base/time/yielding.js";
-import type { OneWayAnswer } from "../../protocol/machine-events.js";
+import { type OneWayAnswer, SENDERS } from "../../protocol/machine-events.js";
+import type { Meta } from "../../protocol/messages.js";
+import { claimedActor } from "../../statechart/sender-claims.js";
+import { type Sender, senderOf } from "../../statechart/step-marks.js";
 
 const REASON_LENGTH_MAX = 200;
+/** No sender puts more into one call. */
+const SENDERS_LENGTH_MAX = 131_072;
 
 export interface EventReceiver {
   readonly clock: Clock;
@@ -40,6 +45,26 @@ export function takeEvents(
     }
   }
   return rejected.length === 0 ? undefined : { rejected };
+}
+
+/** Returns the function that gives the sender of the call's event at an index. */
+export function sendersIn(meta: Meta, caller: string): (index: number) => Sender | null {
+  const header = meta[SENDERS];
+  if (header === undefined) {
+    const machine = senderOf(caller, { isMachine: true });
+    return () => machine;
+  }
+  const claims = claimsIn(header);
+  return (index) => claimedActor(claims[index]);
+}
+
+function claimsIn(header: string): readonly unknown[] {
+  try {
+    const claims: unknown = header.length > SENDERS_LENGTH_MAX ? null : JSON.parse(header);
+    return Array.isArray(claims) ? claims : [];
+  } catch {
+    return [];
+  }
 }
 
 function rejectionOf(index: number, error: unknown): Rejection {

@@ -1,0 +1,58 @@
+/**
+ * Nodes call on behalf of their actors, and replicas on behalf of their descendants, so a call's caller may not be the
+ * machine that sent its event. A _claim_ names that machine: a node's path, or an actor's `kind/id`.
+ *
+ * Any caller can write a claim. So it is only shown to operators, and no decision may depend on it.
+ */
+import { isPath, pathBelow } from "../protocol/path.js";
+import { type Sender, senderOf } from "./step-marks.js";
+
+interface NamedActor {
+  readonly kind: string;
+  readonly id: string;
+}
+
+/** The key under which an actor system has its actor. An entry in a weak map would cost each idle actor more. */
+const ACTOR = Symbol("actor");
+/** A kind's name, a slash and an id. */
+const ACTOR_NAME = /^[A-Za-z][\w-]{0,31}\/./s;
+const ACTOR_NAME_LENGTH_MAX = 32 + 1 + 1_024;
+const FIELD_BYTES = 12;
+
+interface ActorSystem {
+  [ACTOR]?: NamedActor;
+}
+
+/** Call this with the system of a live or durable actor before it starts. */
+export function bindActor(system: object, actor: NamedActor): void {
+  (system as ActorSystem)[ACTOR] = actor;
+}
+
+/** Returns undefined for a system that is no live or durable actor's. */
+export function actorNameOf(system: object): string | undefined {
+  const actor = (system as ActorSystem)[ACTOR];
+  return actor && `${actor.kind}/${actor.id}`;
+}
+
+/** The most that a claim adds to a message. In JSON, one character may take six bytes. */
+export function claimBytesOf(claim: string | undefined): number {
+  return claim === undefined ? 0 : FIELD_BYTES + 6 * claim.length;
+}
+
+/** Leaves out a claim that might make its event too large to be sent. */
+export function fittingClaim(claim: string | undefined, freeBytes: number): string | undefined {
+  return claimBytesOf(claim) <= freeBytes ? claim : undefined;
+}
+
+/** Returns the sender of a call's event: the caller itself without a claim, and null for a claim that cannot be true. */
+export function claimedSender(claim: unknown, caller: Sender | null): Sender | null {
+  if (claim === undefined) return caller;
+  const isInCaller = caller !== null && isPath(claim) && pathBelow(caller.name, claim) !== null;
+  return isInCaller ? senderOf(claim, { isMachine: true }) : claimedActor(claim);
+}
+
+/** Returns null unless the claim names an actor. */
+export function claimedActor(claim: unknown): Sender | null {
+  if (typeof claim !== "string" || claim.length > ACTOR_NAME_LENGTH_MAX) return null;
+  return ACTOR_NAME.test(claim) && claim.isWellFormed() ? senderOf(claim, { isMachine: true }) : null;
+}
