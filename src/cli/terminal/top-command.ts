@@ -25,7 +25,8 @@ export async function top(args: readonly string[]): Promise<number> {
   const { json = false, "allow-actions": allowsActions = false } = flags;
   return visit({ flags, usage: USAGE, path: words[0] }, async (here) => {
     const view = await here.client.followTree(here.path, here.within);
-    if (json || !process.stdout.isTTY || !process.stdin.isTTY) return printChanges(view, { json, load: true });
+    if (json || !process.stdout.isTTY || !process.stdin.isTTY)
+      return printChanges(view, { json, load: true }, here.client.clock);
     const tree = new TreePage(view, (path) => nodeWays(here, path));
     const pages = { tree: () => tree, incidents: () => incidentsPage(here), ...servicePages(here) };
     const model: Top = new Top(
