@@ -49,10 +49,11 @@ class LiveOutbox {
   readonly #verdicts = new Map<string, Verdict>();
 
   constructor(node: Endpoint) {
-    const { core, ending } = runtimeOf(node);
+    const runtime = runtimeOf(node);
+    const { core, ending } = runtime;
     this.#node = node;
     this.#inFlight = new LastMessages(node);
-    this.#dropped = new DroppedEvents(core, () => ending.departure.why !== "" && core.options.transport.connected);
+    this.#dropped = new DroppedEvents(runtime, () => ending.departure.why !== "" && core.options.transport.connected);
   }
 
   /** `asDurable` is given for a kind's bare name, which a durable kind of another process may have too. */

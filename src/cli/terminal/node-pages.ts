@@ -21,6 +21,7 @@ const TONES: Readonly<Record<IncidentKind | LoggedEvent["level"], Tone>> = {
   outage: "bad",
   root: "plain",
   action: "plain",
+  drop: "warning",
   info: "plain",
   warn: "warning",
   error: "bad",

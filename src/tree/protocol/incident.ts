@@ -2,7 +2,18 @@
 import { isText, isUint } from "./fields.js";
 import { isPath } from "./path.js";
 
-const KINDS = ["restart", "failure", "loss", "fencing", "escalation", "recovery", "outage", "root", "action"] as const;
+const KINDS = [
+  "restart",
+  "failure",
+  "loss",
+  "fencing",
+  "escalation",
+  "recovery",
+  "outage",
+  "root",
+  "action",
+  "drop",
+] as const;
 
 /**
  * - `restart`: its supervisor starts the node again
@@ -14,6 +25,7 @@ const KINDS = ["restart", "failure", "loss", "fencing", "escalation", "recovery"
  * - `outage`: the root lost its connection
  * - `root`: a process began as the root
  * - `action`: an operator acted, or tried to
+ * - `drop`: an event that a machine on this node sent was not delivered
  */
 export type IncidentKind = (typeof KINDS)[number];
 
@@ -42,4 +54,12 @@ export function toIncident(value: unknown): Incident | null {
   const { id, atMs, kind, path, text, by, caller } = (value ?? {}) as Incident;
   const isWellFormed = [id, path, text, by, caller].every(isText) && isUint(atMs) && atMs <= TIME_MAX_MS;
   return isWellFormed && KINDS.includes(kind) && isPath(path) ? { id, atMs, kind, path, text, by, caller } : null;
+}
+
+/** Returns the last `count` drops and the last `count` other incidents, in their order. A steady leak of events would otherwise hide a crash. */
+export function latestOf(incidents: readonly Incident[], count: number): Incident[] {
+  const drops = incidents.filter(({ kind }) => kind === "drop").slice(-count);
+  const others = incidents.filter(({ kind }) => kind !== "drop").slice(-count);
+  const latest = new Set([...drops, ...others]);
+  return incidents.filter((incident) => latest.has(incident));
 }

@@ -1,6 +1,9 @@
-/** Logs the events that a node's machine could not deliver: the first at once, and later ones together, once a minute. */
+/**
+ * Reports the events that a node's machines could not deliver, in the log and as incidents: the first at once, and later
+ * ones together, once a minute.
+ */
 import { propertyOf, textOf } from "../../../base/mishaps.js";
-import type { NodeCore } from "../core/core.js";
+import type { OperatedNode } from "../operating/operated-node.js";
 
 const INTERVAL_MS = 60_000;
 
@@ -14,14 +17,16 @@ interface Drops {
   readonly level: "info" | "warn";
 }
 
+type DroppingNode = Pick<OperatedNode, "core" | "needIncidents">;
+
 export class DroppedEvents {
-  readonly #core: NodeCore;
+  readonly #node: DroppingNode;
   readonly #isOrderlyStop: () => boolean;
   #unlogged: Drops | null = null;
   #isQuiet = false;
 
-  constructor(core: NodeCore, isOrderlyStop: () => boolean) {
-    this.#core = core;
+  constructor(node: DroppingNode, isOrderlyStop: () => boolean) {
+    this.#node = node;
     this.#isOrderlyStop = isOrderlyStop;
   }
 
@@ -39,13 +44,14 @@ export class DroppedEvents {
     this.#unlogged = null;
     this.#isQuiet = drops !== null;
     if (drops === null) return;
-    const { log, path, isOver } = this.#core;
+    const { log, path, isOver } = this.#node.core;
     const { count, target, type, why, level } = drops;
     const others = count === 1 ? "" : ` (and ${count - 1} more)`;
     const fields = { event: "machine.dropped", path, target, type, count };
     const message = `dropped ${type} for ${target}${others}: ${why}`;
     if (level === "warn") log.warn(fields, message);
     else log.info(fields, message);
-    if (!isOver) this.#core.wait(() => this.#log(), INTERVAL_MS);
+    if (level === "warn") this.#node.needIncidents().note("drop", path, message);
+    if (!isOver) this.#node.core.wait(() => this.#log(), INTERVAL_MS);
   }
 }

@@ -4,12 +4,13 @@
  *
  * IN1. Each kind is bounded by itself: a storm of restarts pushes out no action of an operator.
  * IN2. A child tells only of its own subtree, and of no time that has not come.
- * IN3. A new session is told the latest ones again; what comes twice counts once.
- * IN4. Clients report only failures, such as a paused actor. These have a bound of their own, and push out none of a node.
+ * IN3. A new session is told the latest ones again; what comes twice counts once. Drops push out no other kind there.
+ * IN4. Clients report only failures, such as a paused actor, and drops. These have bounds of their own, and push out none
+ *      of a node.
  */
 import { isAmongClients } from "../../protocol/client-path.js";
 import { sendableText } from "../../protocol/fields.js";
-import { type Incident, type IncidentKind, toIncident } from "../../protocol/incident.js";
+import { type Incident, type IncidentKind, latestOf, toIncident } from "../../protocol/incident.js";
 import { VERSION_WITH_ORIGINS } from "../../protocol/messages.js";
 import { pathBelow } from "../../protocol/path.js";
 import { decodeOrNull, encodePayload } from "../../protocol/payload.js";
@@ -28,13 +29,17 @@ const RETOLD_MAX = 100;
 /** While the parent has so many messages to acknowledge, a further one waits for the next occasion. */
 const UNACKNOWLEDGED_MAX = 10_000;
 const NOBODY = { by: "", caller: "" };
+const KINDS_OF_CLIENTS: ReadonlySet<IncidentKind> = new Set(["failure", "drop"]);
+
+/** The incidents that share one bound. */
+type Group = IncidentKind | `client ${IncidentKind}`;
 
 export class Incidents {
   /** Links to children, and the core of a root, whose next readiness is a recovery. */
   readonly troubled = new WeakSet<object>();
   readonly #port: IncidentsPort;
   /** Oldest first. */
-  readonly #byKind = new Map<IncidentKind | "client", Incident[]>();
+  readonly #byKind = new Map<Group, Incident[]>();
   /** The same, in the order of their arrival, which decides within one millisecond. */
   readonly #byId = new Map<string, Incident>();
   readonly #untold = new Set<Incident>();
@@ -64,13 +69,14 @@ export class Incidents {
       if (incident === null || pathBelow(link.path, incident.path) === null) continue; // IN2
       const atMs = Math.min(incident.atMs, this.#nowMs);
       if (!isAmongClients(link.path)) this.#keep({ ...incident, atMs });
-      else if (incident.kind === "failure") this.#keep({ ...incident, ...NOBODY, atMs }, "client"); // IN4
+      else if (KINDS_OF_CLIENTS.has(incident.kind))
+        this.#keep({ ...incident, ...NOBODY, atMs }, `client ${incident.kind}`); // IN4
     }
     this.tellSoon();
   }
 
   sessionOpened(): void {
-    for (const incident of this.list(this.#port.core.path).slice(-RETOLD_MAX)) this.#untold.add(incident); // IN3
+    for (const incident of latestOf(this.list(this.#port.core.path), RETOLD_MAX)) this.#untold.add(incident); // IN3
     this.tellSoon();
   }
 
@@ -83,7 +89,7 @@ export class Incidents {
     return Math.floor(this.#port.core.options.clock.wallNow());
   }
 
-  #keep(incident: Incident, kind: IncidentKind | "client" = incident.kind): void {
+  #keep(incident: Incident, kind: Group = incident.kind): void {
     if (this.#byId.has(keyOf(incident))) return;
     const ofKind = this.#byKind.get(kind) ?? [];
     ofKind.splice(ofKind.findLastIndex(({ atMs }) => atMs <= incident.atMs) + 1, 0, incident);

@@ -19,6 +19,7 @@ const TONES: Readonly<Record<IncidentKind, Tone>> = {
   loss: "bad",
   fencing: "warning",
   restart: "warning",
+  drop: "warning",
   recovery: "good",
   action: "active",
   root: "plain",
@@ -139,7 +140,7 @@ function Chosen({ incident }: { incident: Incident | undefined }) {
 }
 
 function Text({ of: { kind, path, text } }: { of: Incident }) {
-  if (kind === "action" || !text.includes(CRASHED)) return <>{text}</>;
+  if (kind === "action" || kind === "drop" || !text.includes(CRASHED)) return <>{text}</>;
   return (
     <>
       {text} <a href={href("machine", path, { show: "crash" })}>Open the last crash</a>
