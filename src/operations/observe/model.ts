@@ -8,6 +8,7 @@ import { BULK_RUN_ACTIONS } from "./bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
 import { FEATURE_READINGS } from "./features.js";
 import { LIVE_READINGS } from "./live-actors.js";
+import { MACHINE_SEQUENCE_READINGS } from "./machine-sequence/reading.js";
 import { MACHINE_ACTIONS, MACHINE_READINGS } from "./machines.js";
 import { NODE_ACTIONS, NODE_READINGS } from "./nodes.js";
 import type { Given } from "./params.js";
@@ -35,6 +36,7 @@ export const READINGS = {
   ...LIVE_READINGS,
   ...EXPLANATION_READINGS,
   ...SEQUENCE_READINGS,
+  ...MACHINE_SEQUENCE_READINGS,
   ...ATTENTION_READINGS,
   ...FEATURE_READINGS,
 };

@@ -17,6 +17,11 @@ export function time(atMs: number): string {
   return `${day === today ? "" : date}${at.toTimeString().slice(0, 8)}`;
 }
 
+/** As `time`, with milliseconds. */
+export function exactTime(atMs: number): string {
+  return `${time(atMs)}.${String(Math.floor(atMs % 1_000)).padStart(3, "0")}`;
+}
+
 export function withLocalTimes(text: string): string {
   return text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]{12}Z/g, (iso) => time(Date.parse(iso)));
 }

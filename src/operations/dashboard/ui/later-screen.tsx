@@ -2,6 +2,7 @@
  * Loads `later-screens.ts`. That script must not have its own copy of a module with state, such as the route or Preact's
  * hooks. So `build.mjs` makes it take those modules from the page, which lends them here.
  */
+import "./screens/machine-sequence.css";
 import "./screens/run.css";
 import * as preact from "preact";
 import * as hooks from "preact/hooks";

@@ -1,4 +1,5 @@
 /** The screens whose script the page loads only when a user opens one. That keeps the first load small. */
+export { MachineSequenceScreen } from "./screens/machine-sequence.js";
 export { RunScreen } from "./screens/run.js";
 export { SchedulesScreen } from "./screens/schedules.js";
 export { WorkflowsScreen } from "./screens/workflows.js";

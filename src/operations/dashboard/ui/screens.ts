@@ -49,6 +49,7 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
   },
   machines: { view: MachinesScreen, title: "Machines", icon: "M3 4h8v6H3zM13 14h8v6h-8zM11 7h6v7M13 17H7v-7" },
   machine: { view: MachineScreen, under: "machines" },
+  sequence: { view: laterScreen("MachineSequenceScreen"), under: "machines" },
   actors: {
     view: ActorsScreen,
     title: "Actors",

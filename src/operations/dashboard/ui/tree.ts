@@ -5,6 +5,9 @@ import { patchedRows } from "../row-patches.js";
 import type { RowsEvent } from "../wire.js";
 
 export interface Entry {
+  /** As the stream has told it. */
+  told: TreeRow;
+  /** As it is shown: its state is UNKNOWN while a node above it does not answer. */
   row: TreeRow;
   readonly id: string;
   readonly parentPath: string;
@@ -38,17 +41,28 @@ export function takeRows({ isFirst, changed, removed }: RowsEvent): void {
   for (const path of removed) entries.delete(path);
   for (const entry of added) entries.get(entry.parentPath)?.children.push(entry);
   for (const path of parents) tidy(entries.get(path));
-  tree.value = { entries, top: added.find(({ parentPath }) => parentPath === "") ?? tree.peek().top };
+  const top = added.find(({ parentPath }) => parentPath === "") ?? tree.peek().top;
+  if (top) show(top, "");
+  tree.value = { entries, top };
+}
+
+/** The rows below a node that does not answer are old. If that is the root, the whole page says that it is stale. */
+function show(entry: Entry, whyUnknown: string): void {
+  const { told, parentPath, children } = entry;
+  entry.row = whyUnknown ? { ...told, state: "UNKNOWN" as TreeRow["state"], unseen: whyUnknown } : told;
+  const whyBelow = whyUnknown || (parentPath && told.unseen && `${told.path} does not answer`);
+  for (const child of children) show(child, whyBelow);
 }
 
 /** Returns the new entries. */
 function applyPatches(patches: RowsEvent["changed"]): readonly Entry[] {
   const added: Entry[] = [];
-  for (const row of patchedRows(patches, (path) => entries.get(path)?.row)) {
+  for (const row of patchedRows(patches, (path) => entries.get(path)?.told)) {
     const entry = entries.get(row.path);
-    if (entry !== undefined) entry.row = row;
+    if (entry !== undefined) entry.told = row;
     else
       added.push({
+        told: row,
         row,
         id: row.path.slice(row.path.lastIndexOf(".") + 1),
         parentPath: parentOf(row.path),

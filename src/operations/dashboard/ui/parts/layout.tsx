@@ -1,7 +1,7 @@
 /** The parts that only show what they are given. */
 import { type ComponentChildren, Fragment } from "preact";
 import { useEffect } from "preact/hooks";
-import { count, time } from "../format.js";
+import { count, exactTime, time } from "../format.js";
 import { href } from "../router.js";
 
 export type Tone = "plain" | "active" | "good" | "warning" | "bad";
@@ -129,8 +129,8 @@ export function Json({ value }: { value: unknown }) {
   return <pre>{JSON.stringify(value, null, 2)}</pre>;
 }
 
-export function Time({ atMs }: { atMs: number }) {
-  return <time title={new Date(atMs).toJSON()}>{time(atMs)}</time>;
+export function Time({ atMs, isExact = false }: { atMs: number; isExact?: boolean }) {
+  return <time title={new Date(atMs).toJSON()}>{(isExact ? exactTime : time)(atMs)}</time>;
 }
 
 export function NodeLink({ path }: { path: string }) {

@@ -1,5 +1,7 @@
 /** What the screens of machine nodes and of durable actors share. */
+import { type IgnoredEvent, whyIgnored } from "../../../observe/ignored-events.js";
 import type { Read } from "../../../observe/model.js";
+import type { Live } from "../api.js";
 import { ActionButton, Field, jsonOf } from "./action.js";
 import { Badge, TableCard, type TableProps, Time, type Tone } from "./layout.js";
 import { Deadline, Name, Prose, wordsOf } from "./services.js";
@@ -14,6 +16,12 @@ const TONES: Readonly<Record<string, Tone>> = {
 
 export function toneOfStatus(status: string): Tone {
   return TONES[status] ?? "warning";
+}
+
+/** The last value that was read says nothing about a machine that cannot be read now. */
+export function unknownIfStale<Value extends { readonly status: string } | null>(live: Live<Value>): Live<Value> {
+  const { value, failure } = live;
+  return value && failure ? { ...live, value: { ...value, status: "unknown" } } : live;
 }
 
 export function Status({ of }: { of: string }) {
@@ -49,15 +57,31 @@ export function EventName({ of: { event, isHandled } }: { of: Step }) {
   );
 }
 
-export function RecentEvents<Row extends Step>({ of, more }: { of: readonly Row[]; more: TableProps<Row>["columns"] }) {
+/** Nothing for a machine's own events, and if the sender is not known. */
+export function senderText(from = "", isFromMachine = false): string {
+  return from === "" || isFromMachine ? from : `code in ${from}`;
+}
+
+export function RecentEvents<Row extends Step & IgnoredEvent>({
+  of,
+  more,
+}: {
+  of: readonly Row[];
+  more: TableProps<Row>["columns"];
+}) {
   return (
     <TableCard
       title="Recent events"
       rows={of}
       empty="No event has been processed."
       columns={{
-        Time: ({ atMs }) => <Time atMs={atMs} />,
-        Event: (step) => <EventName of={step} />,
+        Time: ({ atMs }) => <Time atMs={atMs} isExact />,
+        Event: (step) => (
+          <>
+            <EventName of={step} />
+            {step.isHandled === false && <Prose>{whyIgnored(step)}</Prose>}
+          </>
+        ),
         "State after it": ({ state }) => <Prose>{state}</Prose>,
         ...more,
       }}

@@ -117,7 +117,7 @@ function Step({ of, before }: { of: Entry; before: Entry | undefined }) {
       <Facts
         of={{
           Revision: of.revision,
-          Time: <Time atMs={of.atMs} />,
+          Time: <Time atMs={of.atMs} isExact />,
           From: of.source,
           Event: <EventName of={of} />,
           "State before": missing > 0 ? `Unknown: ${missing} revisions have no entry` : before?.state,

@@ -7,7 +7,15 @@ import { forOperator } from "../format.js";
 import { ActionButton } from "../parts/action.js";
 import { Card, Facts, Heading, NodeLink, TableCard, Time } from "../parts/layout.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
-import { RecentEvents, SendEvent, Status, Timers, toneOfStatus } from "../parts/machine-parts.js";
+import {
+  RecentEvents,
+  SendEvent,
+  senderText,
+  Status,
+  Timers,
+  toneOfStatus,
+  unknownIfStale,
+} from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
 import { Deadline, Name, Payloads, Prose, State } from "../parts/services.js";
 import { href, type Route } from "../router.js";
@@ -18,7 +26,8 @@ type Actor = Read<"actor">;
 type Pause = NonNullable<Actor["pause"]>;
 
 export function ActorScreen({ id, query: { kind = "" } }: Route) {
-  const live = useReading("actor", { kind, id });
+  const read = useReading("actor", { kind, id });
+  const live = unknownIfStale(read);
   const actor = live.value;
   return (
     <>
@@ -30,12 +39,13 @@ export function ActorScreen({ id, query: { kind = "" } }: Route) {
             {actor?.state}
             <a href={href("actors", kind)}>All {kind} actors</a>
             {actor && <a href={historyHref(kind, id, actor.revision)}>History</a>}
+            <a href={href("sequence", `${kind}/${id}`)}>Sequence diagram</a>
           </>
         }
       >
         <DownloadReport of={actor?.crash} name={`${kind}.${id}`} />
         {actor?.pause && <ResumeButton of={actor} pause={actor.pause} />}
-        {actor && <SendEvent to={{ kind: actor.kind, id: actor.id }} of={actor} />}
+        {read.value && <SendEvent to={{ kind, id }} of={read.value} />}
       </Heading>
       <Loaded live={live}>{(value) => <Details of={value} />}</Loaded>
     </>
@@ -72,10 +82,13 @@ function Details({ of }: { of: Actor }) {
         <ActorWhy of={of} />
         <MachineChartCard chart={chart} active={active} tone={toneOfStatus(status)} />
       </div>
-      <div class="columns">
-        <Timers of={timers} more={timers.some(({ retry }) => retry) ? { Failures: failures } : {}} />
-        <RecentEvents of={events} more={{ From: ({ cause }) => cause }} />
-      </div>
+      <Timers of={timers} more={timers.some(({ retry }) => retry) ? { Failures: failures } : {}} />
+      <RecentEvents
+        of={events}
+        more={{
+          From: ({ cause, source, isFromMachine }) => <Prose>{senderText(source, isFromMachine) || cause}</Prose>,
+        }}
+      />
       {invocations.length > 0 && (
         <TableCard
           title="Invoked actors"

@@ -5,7 +5,7 @@ import { count } from "../format.js";
 import { Card, Heading, NodeLink, Notice, Table, TableCard } from "../parts/layout.js";
 import { OpenById, PageLinks, StateSelect, useSteady } from "../parts/lists.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
-import { Status } from "../parts/machine-parts.js";
+import { Status, unknownIfStale } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
 import { age, Chips, Name } from "../parts/services.js";
 import { href, route, type Route } from "../router.js";
@@ -82,7 +82,7 @@ function Actors({ kind, total, byState }: { kind: string; total: number; byState
 }
 
 export function LiveActorScreen({ id, query: { kind = "" } }: Route) {
-  const live = useReading("liveActor", { kind, id });
+  const live = unknownIfStale(useReading("liveActor", { kind, id }));
   const actor = live.value;
   return (
     <>
@@ -94,6 +94,7 @@ export function LiveActorScreen({ id, query: { kind = "" } }: Route) {
             {actor?.state}
             {actor && <NodeLink path={actor.replica} />}
             <a href={href("live-actors", kind)}>All live actors of this kind</a>
+            <a href={href("sequence", `${kind}/${id}`)}>Sequence diagram</a>
           </>
         }
       />

@@ -17,6 +17,7 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
   return (
     <>
       <Heading title="Machines" note="Your own XState machines, as nodes and as actors">
+        <a href={href("sequence")}>Sequence diagram</a>
         <Filter label="Node paths that begin with…" resets={["nodes"]} />
       </Heading>
       <DurableKinds isOptional={lacksServices()} />

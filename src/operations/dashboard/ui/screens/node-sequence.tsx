@@ -3,11 +3,11 @@ import { useState } from "preact/hooks";
 import { labelsOf } from "../../../../tree/protocol/message-label.js";
 import type { Sequence, SequenceEvent } from "../../../observe/sequence.js";
 import { useReading } from "../api.js";
-import { count, time } from "../format.js";
+import { count, exactTime } from "../format.js";
 import { Choice, dialog, Dialog, DialogButtons } from "../parts/controls.js";
 import { Card, Json } from "../parts/layout.js";
 import { Loaded, PayloadView } from "../parts/reading.js";
-import { route } from "../router.js";
+import { href, route } from "../router.js";
 import "./node-sequence.css";
 
 /** Further children share one lifeline with the broadcasts. */
@@ -19,6 +19,7 @@ export function NodeSequence({ path }: { path: string }) {
   const [paused, setPaused] = useState<typeof live | null>(null);
   const tools = (
     <>
+      <a href={href("sequence", path)}>Machines alone</a>
       <Choice label="Which messages" name="heartbeats" options={{ "": "Work", yes: "With heartbeats" }} />
       <button onClick={() => setPaused(paused ? null : live)}>{paused ? "Follow" : "Pause"}</button>
     </>
@@ -85,9 +86,7 @@ function Arrow({ event, lifelines }: { event: SequenceEvent; lifelines: readonly
   const way = from < to ? "down" : "up";
   return (
     <li>
-      <time class="muted">
-        {time(event.atMs)}.{String(Math.floor(event.atMs % 1_000)).padStart(3, "0")}
-      </time>
+      <time class="muted">{exactTime(event.atMs)}</time>
       <button
         class={`${from === to ? "own" : way} ${toneOf(event)}`}
         style={{ "--left": String(Math.min(from, to)), "--span": String(Math.abs(to - from)) }}

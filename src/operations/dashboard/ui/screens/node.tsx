@@ -9,7 +9,7 @@ import { duration } from "../format.js";
 import { ActionButton } from "../parts/action.js";
 import { Badge, Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
-import { toneOfStatus } from "../parts/machine-parts.js";
+import { toneOfStatus, unknownIfStale } from "../parts/machine-parts.js";
 import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
 import { Explanation, Loaded, PayloadView } from "../parts/reading.js";
 import { href, type Route } from "../router.js";
@@ -58,7 +58,7 @@ export function NodeScreen({ id: path }: Route) {
         </Notice>
       )}
       {row && <Load row={row} />}
-      {row && runsMachine(row) && <UserChart path={path} />}
+      {row && (runsMachine(row) || row.problem !== "") && <UserChart path={path} />}
       {live.value?.program && <Program program={live.value.program} />}
       {live.value?.reported && <Reported reported={live.value.reported} />}
       <div class="columns">
@@ -87,7 +87,7 @@ export function NodeScreen({ id: path }: Route) {
 
 /** The statechart of the user's machine. If the node has never answered, the rest of the page says why. */
 function UserChart({ path }: { path: string }) {
-  const live = useReading("machine", { path });
+  const live = unknownIfStale(useReading("machine", { path }));
   if (live.value === undefined) return null;
   return (
     <Loaded live={live}>

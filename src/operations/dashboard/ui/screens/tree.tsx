@@ -6,7 +6,7 @@ import { count } from "../format.js";
 import { Choice, Filter } from "../parts/controls.js";
 import { Heading, Stats } from "../parts/layout.js";
 import { Ancestors } from "../parts/node-state.js";
-import type { Route } from "../router.js";
+import { href, type Route } from "../router.js";
 import { type Entry, flatten, tree } from "../tree.js";
 import { SORTS, TreeGrid } from "./tree-grid.js";
 import { TreeMap } from "./tree-map.js";
@@ -24,12 +24,15 @@ export function TreeScreen({ id, query }: Route) {
       <Heading title={id || "Tree"} note={tree.value.top ? "The tree has no such node now." : "Reading the tree…"} />
     );
   const all = flatten(top);
+  const hasMachines = all.some(({ row }) => row.machineState !== undefined);
   const isFlat = Boolean(query["q"] || query["show"] || query["sort"]);
   const closed = new Set(query["closed"]?.split(" "));
   const listed = isFlat ? selected(all, query) : closed.size === 0 ? all : flatten(top, closed);
   return (
     <>
-      <Heading title={top.row.path} note={<Ancestors path={id} screen="tree" />} />
+      <Heading title={top.row.path} note={<Ancestors path={id} screen="tree" />}>
+        {hasMachines && <a href={href("sequence", id)}>Sequence diagram</a>}
+      </Heading>
       <Sums entries={all} />
       <TreeMap top={top} />
       <section class="card nodes" aria-label="Nodes">
@@ -47,7 +50,7 @@ export function TreeScreen({ id, query }: Route) {
         <TreeGrid
           key={[query["q"], query["show"], query["sort"]].join()}
           entries={listed}
-          hasMachines={all.some(({ row }) => row.machineState !== undefined)}
+          hasMachines={hasMachines}
           closed={isFlat ? null : closed}
         />
       </section>

@@ -1,0 +1,132 @@
+/** Reads the recent steps of a node's machine, a live actor or a durable actor, in one form. */
+import { KindHandle } from "../../../actors/cluster/actors-of.js";
+import { type Address, addressOf } from "../../../actors/live/messages.js";
+import { describeCrashedLive, describeLive } from "../../../actors/live/queries.js";
+import type { StepDetail } from "../../../actors/shard/views.js";
+import { textOf } from "../../../base/mishaps.js";
+import type { DetailQuestion, MachineDetail } from "../../../tree/node/machine/operations.js";
+import { isText } from "../../../tree/protocol/fields.js";
+import type { MachineChart } from "../../../tree/statechart/describe.js";
+import type { StepRecord } from "../../../tree/statechart/step-record.js";
+import { ifHosted } from "../actors.js";
+import { eventText, stateText } from "../charts.js";
+import { crashedAtMsOf, crashedRunsOf } from "../crashes.js";
+import { whyIgnored } from "../ignored-events.js";
+import { readMachine } from "../machines.js";
+import type { Source } from "../source.js";
+import type { ClockLead } from "./order.js";
+import { type History, isActorName, type MachineStep } from "./selection.js";
+
+/** A question with a `boot` that is not the machine's gets all its crashed runs, and one without only the last. */
+const WITH_ALL_CRASHES: DetailQuestion = { boot: "other", after: 0, withCrash: true };
+
+/** Never rejects for a machine that cannot be read: its history then says why. */
+export async function readHistory(source: Source, name: string, durableKinds: readonly string[]): Promise<History> {
+  const unread = unreadHistory(name, durableKinds);
+  try {
+    if (unread.type === "durable") return await readDurable(source, unread);
+    const { clock } = source.endpoint;
+    const askedAtMs = clock.wallNow();
+    const detail = await (unread.type === "node"
+      ? readMachine(source, name, WITH_ALL_CRASHES)
+      : readLive(source, addressOf(name)));
+    if (detail === null) return { ...unread, problem: "no replica runs this live actor now" };
+    const clockLead = {
+      minMs: Math.floor(detail.atMs - clock.wallNow()),
+      maxMs: Math.ceil(detail.atMs + 1 - askedAtMs),
+    };
+    return historyOf(unread, detail, clockLead);
+  } catch (error) {
+    source.within.signal.throwIfAborted();
+    return { ...unread, problem: textOf(error) };
+  }
+}
+
+export function unreadHistory(name: string, durableKinds: readonly string[]): History {
+  const unknown = { name, status: "unknown", state: "", problem: "", clockLead: null, steps: [] };
+  if (!isActorName(name)) return { ...unknown, type: "node" };
+  return { ...unknown, type: durableKinds.includes(addressOf(name).kind) ? "durable" : "live" };
+}
+
+async function readLive({ endpoint, within }: Source, address: Address): Promise<MachineDetail | null> {
+  const running = await describeLive(endpoint, { ...address, ...WITH_ALL_CRASHES }, within);
+  if (running !== null) return running;
+  const crashed = await describeCrashedLive(endpoint, address, within);
+  return crashed.toSorted((one, other) => crashedAtMsOf(other) - crashedAtMsOf(one))[0] ?? null;
+}
+
+function historyOf(unread: History, detail: MachineDetail, clockLead: ClockLead): History {
+  const { chart, current, absence } = detail;
+  const steps = runsOf(detail).flatMap((run) =>
+    run.map((step, place) => ({
+      ...stepOf(unread.name, chart, step),
+      missingBefore: Math.max(0, step.number - (run[place - 1]?.number ?? 0) - 1),
+    })),
+  );
+  if (!steps.every(isWellFormed)) return { ...unread, problem: "its answer is garbled" };
+  return {
+    ...unread,
+    status: current?.status ?? "starting",
+    state: stateText(current?.value ?? {}),
+    // A parent answers for a machine that is down.
+    clockLead: absence === undefined && Number.isFinite(detail.atMs) ? clockLead : null,
+    steps,
+  };
+}
+
+/** The steps of each `boot`, oldest first. The evidence of a crash has precedence, because it has the error. */
+function runsOf(detail: MachineDetail): StepRecord[][] {
+  const byBoot = new Map<string, Map<number, StepRecord>>();
+  for (const { boot, steps } of [...crashedRunsOf(detail), detail]) {
+    const known = byBoot.get(boot) ?? new Map<number, StepRecord>();
+    byBoot.set(boot, known);
+    for (const step of steps) if (known.get(step.number)?.error === undefined) known.set(step.number, step);
+  }
+  return Array.from(byBoot.values(), (steps) =>
+    [...steps.values()].toSorted((one, other) => one.number - other.number),
+  );
+}
+
+function stepOf(to: string, chart: MachineChart | null, step: Omit<StepRecord, "number"> & StepDetail): MachineStep {
+  const { atMs, type, value, status, error = "", source = "", isFromMachine } = step;
+  return {
+    to,
+    from: source,
+    isFromMachine: isFromMachine === true && source !== "",
+    atMs,
+    event: eventText(chart, type),
+    state: stateText(value),
+    missingBefore: 0,
+    ...(step.isHandled === false && { whyIgnored: whyIgnored({ ...step, state: stateText(value) }) }),
+    ...(status === "error" && { error }),
+  };
+}
+
+function isWellFormed({ from, event, error = "", atMs, missingBefore }: MachineStep): boolean {
+  return [from, event, error].every(isText) && Number.isFinite(atMs) && Number.isSafeInteger(missingBefore);
+}
+
+/** A step that fails is not stored, so only the pause that follows shows its error. */
+async function readDurable(source: Source, unread: History): Promise<History> {
+  const { kind, id } = addressOf(unread.name);
+  const [actor, chart] = await ifHosted(source, kind, (handle) =>
+    Promise.all([
+      KindHandle.explainForTools(handle, id, { withSteps: true }, source.within),
+      handle.describe(source.within),
+    ]),
+  );
+  const { recentEvents, revision, pause } = actor;
+  const steps = recentEvents.map(({ source: cause, ...event }, place): MachineStep => {
+    // A host of 0.11.0 sends no steps.
+    const detail = actor.steps?.[place] ?? { isRefusalUnknown: true };
+    const step = stepOf(unread.name, chart, { ...event, ...detail, status: "active" });
+    const isPause = cause === "runtime" && event.type === "paused";
+    const isLatest = place === recentEvents.length - 1;
+    return {
+      ...step,
+      missingBefore: place === 0 ? Math.max(0, revision - recentEvents.length) : 0,
+      ...(isPause && { error: isLatest ? (pause?.reason ?? "") : "" }),
+    };
+  });
+  return { ...unread, status: actor.status, state: stateText(actor.value), steps };
+}

@@ -1,0 +1,116 @@
+/** The events between users' machines, as one sequence. It is made from their own histories, so it also shows the past. */
+import { assertPath } from "../../../tree/protocol/path.js";
+import { param } from "../params.js";
+import { reading, type Source } from "../source.js";
+import { type Candidates, findCandidates } from "./candidates.js";
+import { readHistory, unreadHistory } from "./histories.js";
+import { clockOffsets, inOrder } from "./order.js";
+import {
+  chooseColumns,
+  filtered,
+  type History,
+  type MachineStep,
+  isActorName,
+  isInScope,
+  isProblem,
+  sendersTo,
+  shortened,
+} from "./selection.js";
+
+export interface MachineColumn extends Pick<History, "name" | "type" | "status" | "state" | "problem"> {
+  /** How far its clock is ahead of the others. The times of its steps are already corrected. */
+  readonly clockOffsetMs: number;
+}
+
+export interface MachineSequence {
+  /** Nodes in the order of the tree, and then actors. */
+  readonly columns: readonly MachineColumn[];
+  /** Oldest first. A sender may have no column. They have no payloads. */
+  readonly steps: readonly MachineStep[];
+  /** Machines that belong into the diagram or were not read, and have no column. Actors beyond the sample are not counted. */
+  readonly machinesLeftOut: number;
+  /** Whether there are more actors than were read. */
+  readonly isSample: boolean;
+  readonly problems: readonly string[];
+}
+
+const NODES_READ_MAX = 24;
+const ACTORS_READ_MAX = 16;
+const SENDERS_READ_MAX = 12;
+/** Listing, reading and reading the senders follow each other. A silent machine must leave time for the rest. */
+const TIME_SHARES = 6;
+
+export const MACHINE_SEQUENCE_READINGS = {
+  /** The events that the machines in the scope have received and sent. See `selection.ts` for the scope. */
+  machineSequence: reading(
+    { scope: param.optional(scopeParam, ""), onlyProblems: param.optional(param.flag, false) },
+    async (given, { scope: named, onlyProblems }): Promise<MachineSequence> => {
+      const scope = named === given.root ? "" : named;
+      const source = {
+        ...given,
+        within: { ...given.within, timeoutMs: Math.ceil(given.within.timeoutMs / TIME_SHARES) },
+      };
+      const candidates = await source.memo.get(["machine candidates", scope], () => findCandidates(source, scope));
+      const histories = await readHistories(source, scope, candidates);
+      return sequenceOf(histories, candidates, { scope, onlyProblems });
+    },
+  ),
+};
+
+function scopeParam(name: string, given: string): string {
+  if (!isActorName(param.text(name, given))) assertPath(name, given);
+  return given;
+}
+
+/** Machines outside the scope are read too, because only its receiver keeps an event. */
+async function readHistories(source: Source, scope: string, candidates: Candidates): Promise<History[]> {
+  const read = (names: readonly string[]): Promise<History[]> =>
+    Promise.all(names.map((name) => readHistory(source, name, candidates.durableKinds)));
+  const names = new Set([
+    ...(isActorName(scope) || candidates.nodes.includes(scope) ? [scope] : []),
+    ...candidates.nodes.slice(0, NODES_READ_MAX),
+    ...candidates.actors.slice(0, ACTORS_READ_MAX),
+  ]);
+  const first = await read([...names]);
+  const senders = sendersTo(first.filter(({ name }) => isInScope(scope, name))).filter((name) => !names.has(name));
+  return [...first, ...(await read(senders.slice(0, SENDERS_READ_MAX)))];
+}
+
+function sequenceOf(
+  histories: readonly History[],
+  candidates: Candidates,
+  { scope, onlyProblems }: { readonly scope: string; readonly onlyProblems: boolean },
+): MachineSequence {
+  const offsets = clockOffsets(histories.map(({ clockLead }) => clockLead));
+  const offsetsByName = new Map(histories.map(({ name }, place) => [name, offsets[place] ?? 0]));
+  const concernsScope = ({ to, from, isFromMachine }: MachineStep): boolean =>
+    isInScope(scope, to) || (isFromMachine && isInScope(scope, from));
+  const isWanted = (step: MachineStep): boolean => concernsScope(step) && (!onlyProblems || isProblem(step));
+  const wanted = histories
+    .map((history) => filtered(corrected(history, offsetsByName.get(history.name) ?? 0), isWanted))
+    .filter(({ name, steps, problem }) => steps.length > 0 || (isInScope(scope, name) && problem !== ""));
+  const names = chooseColumns(wanted, scope).toSorted(byPlace);
+  const shown = shortened(wanted.filter(({ name }) => names.includes(name)));
+  const readNodes = histories.filter(({ name }) => !isActorName(name) && isInScope(scope, name));
+  const involved = new Set([...wanted.map(({ name }) => name), ...sendersTo(wanted)]);
+  const columnOf = (name: string): MachineColumn => {
+    const history = histories.find((each) => each.name === name) ?? unreadHistory(name, candidates.durableKinds);
+    const { type, status, state, problem } = history;
+    return { name, type, status, state, problem, clockOffsetMs: offsetsByName.get(name) ?? 0 };
+  };
+  return {
+    columns: names.map(columnOf),
+    steps: inOrder(shown.map(({ steps }) => steps)),
+    machinesLeftOut: involved.size - names.length + Math.max(0, candidates.nodesInScope - readNodes.length),
+    isSample: candidates.isSample || candidates.actors.length > ACTORS_READ_MAX,
+    problems: candidates.problems,
+  };
+}
+
+function corrected(history: History, offsetMs: number): History {
+  return { ...history, steps: history.steps.map((step) => ({ ...step, atMs: step.atMs - offsetMs })) };
+}
+
+function byPlace(one: string, other: string): number {
+  return Number(isActorName(one)) - Number(isActorName(other)) || one.localeCompare(other, "en", { numeric: true });
+}

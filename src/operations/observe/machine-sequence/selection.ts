@@ -1,0 +1,105 @@
+/**
+ * Chooses what a sequence diagram shows of the histories that were read. Without bounds a large tree would be unreadable,
+ * and without a share for each machine, a busy one would push out the rare event that explains a bug.
+ *
+ * The _scope_ is a node's path, which includes the nodes below it, or an actor's `kind/id`. It is empty for the whole tree.
+ */
+import { pathBelow } from "../../../tree/protocol/path.js";
+import type { ClockLead, OrderedStep } from "./order.js";
+
+/** An event that a machine has processed. `from` is empty for its own events, and if the sender is not known. */
+export interface MachineStep extends OrderedStep {
+  readonly event: string;
+  /** The state after it. */
+  readonly state: string;
+  /** How many of the machine's steps are missing between the one before and this one. */
+  readonly missingBefore: number;
+  readonly whyIgnored?: string;
+  /** Set if the step has crashed the machine, or paused a durable actor. Empty if the error is no longer known. */
+  readonly error?: string;
+}
+
+export interface History {
+  /** A node's path, or an actor's `kind/id`. */
+  readonly name: string;
+  readonly type: "node" | "live" | "durable";
+  /** `unknown` if the machine was not read, or could not be. */
+  readonly status: string;
+  readonly state: string;
+  /** Why it could not be read. */
+  readonly problem: string;
+  readonly clockLead: ClockLead | null;
+  /** Oldest first. */
+  readonly steps: readonly MachineStep[];
+}
+
+const COLUMNS_MAX = 12;
+const STEPS_MAX = 500;
+
+export function isActorName(name: string): boolean {
+  return name.includes("/");
+}
+
+export function isInScope(scope: string, name: string): boolean {
+  if (scope === "" || scope === name) return true;
+  return !isActorName(name) && pathBelow(scope, name) !== null;
+}
+
+export function isProblem({ whyIgnored, error }: MachineStep): boolean {
+  return whyIgnored !== undefined || error !== undefined;
+}
+
+/** The machines that have sent the events of these histories, the latest of each history first. */
+export function sendersTo(histories: readonly History[]): string[] {
+  const steps = histories.flatMap((history) => history.steps.toReversed());
+  return [...new Set(steps.filter(({ isFromMachine }) => isFromMachine).map(({ from }) => from))];
+}
+
+/** Keeps the wanted steps. What was missing before a step that is dropped is counted at the next one. */
+export function filtered(history: History, isWanted: (step: MachineStep) => boolean): History {
+  const steps: MachineStep[] = [];
+  let missingBefore = 0;
+  for (const step of history.steps) {
+    missingBefore += step.missingBefore;
+    if (!isWanted(step)) continue;
+    steps.push({ ...step, missingBefore });
+    missingBefore = 0;
+  }
+  return { ...history, steps };
+}
+
+/** Prefers machines with a problem, and then those that have stepped last. Each brings its senders, while there is room. */
+export function chooseColumns(histories: readonly History[], scope: string): string[] {
+  const ranked = histories.toSorted(
+    (one, other) =>
+      Number(other.name === scope) - Number(one.name === scope) ||
+      Number(hasProblem(other)) - Number(hasProblem(one)) ||
+      latestMsOf(other) - latestMsOf(one),
+  );
+  const withProblem = ranked.filter((history) => history.name === scope || hasProblem(history));
+  const withSenders = ranked.flatMap((history) => [history.name, ...sendersTo([history]).slice(0, COLUMNS_MAX / 2)]);
+  const names = [...withProblem.map(({ name }) => name), ...withSenders, ...sendersTo(ranked)];
+  return [...new Set(names)].slice(0, COLUMNS_MAX);
+}
+
+function hasProblem({ problem, steps }: History): boolean {
+  return problem !== "" || steps.some(isProblem);
+}
+
+function latestMsOf({ steps }: History): number {
+  return steps.at(-1)?.atMs ?? 0;
+}
+
+/** Shortens the longest histories until all fit, and counts their earlier steps as missing. */
+export function shortened(histories: readonly History[]): History[] {
+  const lengths = histories.map(({ steps }) => steps.length);
+  let share = Math.min(STEPS_MAX, Math.max(0, ...lengths));
+  while (lengths.reduce((sum, length) => sum + Math.min(length, share), 0) > STEPS_MAX) share -= 1;
+  return histories.map((history) => {
+    const [first, ...later] = history.steps.slice(-share);
+    if (first === undefined) return history;
+    const cut = history.steps.slice(0, -share);
+    const missingBefore = cut.reduce((sum, step) => sum + step.missingBefore + 1, first.missingBefore);
+    return { ...history, steps: [{ ...first, missingBefore }, ...later] };
+  });
+}
