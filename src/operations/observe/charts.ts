@@ -2,6 +2,7 @@
 import type { StateValue } from "xstate";
 import { hasTransitionFor, type MachineChart } from "../../tree/statechart/describe.js";
 import { isReservedType } from "../../tree/protocol/machine-events.js";
+import { ACTION_FAILED } from "../../tree/statechart/crash-cause.js";
 import { activeStates, innermostStates } from "../../tree/statechart/view.js";
 
 /** The innermost active states: `paid.packing`, or `lamp.on, fan.off` for parallel states. */
@@ -18,6 +19,7 @@ export function innermostText(paths: readonly string[]): string {
 export function eventText(chart: MachineChart | null, type: string): string {
   if (type === "xstate.init") return "(start)";
   if (type === "xstate.stop") return "(stop)";
+  if (type === ACTION_FAILED) return "(async action failed)";
   if (!isReservedType(type)) return type;
   const transition = chart?.transitions.find(({ event }) => event === type);
   if (transition === undefined) return type;

@@ -71,10 +71,20 @@ function isRun(value: unknown): boolean {
 
 function isStep(step: unknown): boolean {
   if (typeof step !== "object" || step === null) return false;
-  const { number, atMs, type, status, value, error = "", source = "", refusedBy = [] } = step as Partial<StepRecord>;
+  const {
+    number,
+    atMs,
+    type,
+    status,
+    value,
+    error = "",
+    source = "",
+    actionOf = "",
+    refusedBy = [],
+  } = step as Partial<StepRecord>;
   if (!Array.isArray(refusedBy)) return false;
   const isTime = typeof atMs === "number" && !Number.isNaN(new Date(atMs).getTime());
-  const hasStrings = [type, status, error, source, ...(refusedBy as unknown[])].every(
+  const hasStrings = [type, status, error, source, actionOf, ...(refusedBy as unknown[])].every(
     (each) => typeof each === "string",
   );
   return isTime && hasStrings && Number.isSafeInteger(number) && isStateValue(value);

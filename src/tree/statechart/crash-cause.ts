@@ -18,6 +18,14 @@ export interface CrashCause {
   readonly isLate: boolean;
 }
 
+/** The type of the step in which an async action has rejected. No event arrives then, and none may be listed again. */
+export const ACTION_FAILED = "xstate.error.action";
+
+/** The event under which a step is listed. */
+export function listedEventOf(step: { readonly event: AnyEventObject; readonly cause?: CrashCause }): AnyEventObject {
+  return step.cause?.isLate === true ? { type: ACTION_FAILED } : step.event;
+}
+
 /** Whether an action is a `sendTo`, `sendParent` or `sendToNode` whose event is null or undefined. */
 export function sendsNoEvent(actionType: string, params: unknown): boolean {
   if (actionType !== "xstate.sendTo") return false;

@@ -14,9 +14,13 @@ import { handles, nameOf } from "./describe.js";
 import { hasEffect } from "./has-effect.js";
 import type { StepRecord } from "./step-record.js";
 import { activeStates, innermostStates } from "./view.js";
+import { baseClassOf } from "./xstate-version.js";
 
 const GUARDS_MAX = 10;
 const NAME_LENGTH_MAX = 120;
+
+/** By class of machines. */
+const fallbacks = new WeakMap<object, boolean>();
 
 /** What XState has tried in a state and below it. */
 interface Search {
@@ -59,10 +63,23 @@ function search(node: AnyStateNode, value: StateValue, type: string): Search {
 }
 
 /** In XState's order: the exact type, then the wildcards from the longest. */
-function candidatesOf({ transitions }: AnyStateNode, type: string): AnyTransitionDefinition[] {
+function candidatesOf({ transitions, machine }: AnyStateNode, type: string): AnyTransitionDefinition[] {
+  const exact = transitions.get(type);
+  if (exact !== undefined && !fallsBackToWildcards(machine)) return exact;
   const wildcards = [...transitions.keys()].filter((descriptor) => descriptor !== type && handles(descriptor, type));
   const descriptors = [type, ...wildcards.toSorted((one, other) => other.length - one.length)];
   return descriptors.flatMap((descriptor) => transitions.get(descriptor) ?? []);
+}
+
+/** XState 5.31.0 and older try no wildcard in a state that has the exact type. */
+function fallsBackToWildcards(machine: AnyStateMachine): boolean {
+  const Machine = baseClassOf(machine);
+  const known = fallbacks.get(Machine);
+  if (known !== undefined) return known;
+  const probe = new Machine({ on: { exact: { guard: () => false }, "*": { actions: () => {} } } });
+  const fallsBack = probe.resolveState({ value: {}, context: {} }).can({ type: "exact" });
+  fallbacks.set(Machine, fallsBack);
+  return fallsBack;
 }
 
 /** Which route an event meant is in its data, which may not have been kept. */

@@ -9,6 +9,8 @@ export interface StepRecord extends Pick<MachineView, "value" | "status" | "erro
   /** Milliseconds since 1970, by the node's clock. */
   readonly atMs: number;
   readonly type: string;
+  /** In a crash's evidence, for the type `ACTION_FAILED`: the type of the event whose step ran that action, if known. */
+  readonly actionOf?: string;
   /** False if the machine took no transition for an event that was sent to it. */
   readonly isHandled?: boolean;
   /** For an ignored event, the guards that refused it. Absent if the active states have no transition for it. */

@@ -57,7 +57,7 @@ function missingFrom(machine: AnyStateMachine): string | null {
 }
 
 /** Finds XState's own class, since a user's subclass may take other arguments. */
-function baseClassOf(instance: object): MachineClass {
+export function baseClassOf(instance: object): MachineClass {
   const prototype = Object.getPrototypeOf(instance) as object;
   return Object.hasOwn(prototype, "getStateNodeById") || Object.getPrototypeOf(prototype) === null
     ? (prototype.constructor as MachineClass)

@@ -2,6 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type AnyStateMachine, assign, createMachine, fromCallback, raise, sendTo } from "xstate";
 import { liveActors } from "../../../src/actors/live/live.js";
+import { describeLive } from "../../../src/actors/live/queries.js";
 import { liveKind } from "../../../src/app.js";
 import { createNode, machineAt, memoryTransport, type Node, sendToNode } from "../../../src/index.js";
 import { NodeMachines } from "../../../src/operations/dashboard/inspector/node-machines.js";
@@ -85,6 +86,21 @@ describe("a step", () => {
   });
 });
 
+it("a live actor's inner machines are recorded for a question that asks for them", async () => {
+  const { root } = await shop({});
+  const desk = createMachine({
+    invoke: { id: "till", src: till },
+    on: { close: { actions: sendTo("till", { type: "close" }) } },
+  });
+  const actor = await liveActors(root).of(liveKind("desk", desk)).start("a");
+  const read = () => describeLive(root, { kind: "desk", id: "a", inner: true });
+  await read();
+  await actor.send({ type: "close" });
+  const { inner, current } = (await read()) ?? {};
+  expect(inner?.map(({ id, steps }) => [id, ...steps.map(({ value }) => value)])).toEqual([["till", "open", "closed"]]);
+  expect(current).toMatchObject({ type: "xstate.done.actor.till", innerSource: "till" });
+});
+
 describe("a crash's evidence", () => {
   it("has the last 20 events of its run, however many come later", async () => {
     const { read, send, jam, running, lines } = await withTill({ revealPayloads: true });
@@ -116,7 +132,13 @@ describe("a crash's evidence", () => {
     reject(new Error("no stamp"));
     await absent();
     const { lastCrash } = await read();
-    expect([lastCrash?.event, lastCrash?.events[0]?.from, lastCrash?.error]).toEqual(["mail", "shop", "no stamp"]);
+    expect([lastCrash?.event, lastCrash?.error]).toEqual(["mail", "no stamp"]);
+    expect(lastCrash?.events.map(({ event, from }) => [event, from])).toEqual([
+      ["(async action failed)", undefined],
+      ["knock", "shop"],
+      ["mail", "shop"],
+      ["(start)", undefined],
+    ]);
   });
 
   it("is kept for an event without a type", async () => {

@@ -1,7 +1,8 @@
 /** What the option `inspect` shows, as Stately's own converter reads it. */
 import { createInspector } from "@statelyai/inspect";
 import { expect, test, vi } from "vitest";
-import { createMachine, type InspectionEvent } from "xstate";
+import { createMachine, type InspectionEvent, sendTo } from "xstate";
+import { machineAt } from "../../../src/index.js";
 import { SEQUENCE } from "../../../src/tree/protocol/sequence.js";
 import { World } from "./kit.js";
 
@@ -66,6 +67,50 @@ test("shows a machine below its node", async () => {
   const children = [{ id: "a", machine: createMachine({ id: "pump" }) }];
   await world.up(world.node({ path: "shop", inspect, children }));
   await vi.waitFor(() => expect(actors).toEqual(["shop", "shop.a in shop", "pump in shop.a"]));
+});
+
+function fail(): never {
+  throw new Error("snapped");
+}
+
+test.for([
+  ["an action", { on: { knot: { actions: fail } } }, ["error knot"]],
+  ["a guard", { on: { knot: { guard: fail } } }, ["error knot"]],
+  [
+    "a deferred effect",
+    { on: { knot: { actions: sendTo(() => ({ _send: fail }) as never, { type: "x" } as never) } } },
+    ["error knot"],
+  ],
+  [
+    "an invoked machine",
+    {
+      invoke: { id: "bit", src: createMachine({ on: { turn: { actions: fail } } }) },
+      on: { knot: { actions: sendTo("bit", { type: "turn" }) } },
+    },
+    ["error xstate.error.actor.bit", "error turn"],
+  ],
+] as const)("shows a crash in %s, and gives no session id to two actors", async ([, config, crashed]) => {
+  const world = new World();
+  const owners = new Map<string, Set<object>>();
+  const shown = new Map<string, string>();
+  const inspect = (event: InspectionEvent): void => {
+    const { sessionId } = event.actorRef;
+    owners.set(sessionId, (owners.get(sessionId) ?? new Set()).add(event.actorRef));
+    if (event.type !== "@xstate.snapshot" || !sessionId.includes("/")) return;
+    shown.set(sessionId, `${event.snapshot.status} ${event.event.type}`);
+  };
+  const children = [{ id: "a", machine: createMachine(config as never) }];
+  const shop = world.node({ path: "shop", logger: "silent", inspect, children });
+  await world.up(shop);
+  await world.settle(
+    machineAt(shop, "shop.a")
+      .send({ type: "knot" })
+      .catch(() => {}),
+  );
+  await world.run(5_000);
+  expect([...shown.values()].toSorted()).toEqual([...crashed.map(() => "active xstate.init"), ...crashed].toSorted());
+  expect([...owners.values()].filter(({ size }) => size > 1)).toEqual([]);
+  expect([...owners.keys()]).toContain("node:shop.a");
 });
 
 test.for([null, 500])(

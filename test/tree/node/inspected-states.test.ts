@@ -18,10 +18,15 @@ async function inspectedPair(isShared: boolean) {
   };
   const create = (path: string) => world.node({ path, inspect: isShared ? inspect : (event) => inspect(event) });
   const history = (path: string) => snapshots.filter(({ id }) => id === `node:${path}`).map(({ text }) => text);
+  /** The last snapshot of each session id of the path, the oldest id first. */
+  const shown = (path: string) => {
+    const ofPath = snapshots.filter(({ id }) => id.split("#")[0] === `node:${path}`);
+    return [...new Map(ofPath.map(({ id, text }) => [id, text])).values()];
+  };
   const nodes = { shop: create("shop"), "shop.a": create("shop.a") };
   await world.up(...Object.values(nodes));
   await world.run(1_000);
-  return { world, nodes, create, history };
+  return { world, nodes, create, history, shown };
 }
 
 describe.for([
@@ -33,22 +38,21 @@ describe.for([
   const isShared = where === "one process";
 
   test("is shown as its successor after a deploy", async () => {
-    const { world, nodes, create, history } = await inspectedPair(isShared);
+    const { world, nodes, create, shown } = await inspectedPair(isShared);
     await world.up(create(path));
     await world.settle(nodes[path].ended);
     await world.run(1_000);
-    expect(history(path).at(-1)).toBe(HEALTHY);
-    expect(history(path).includes(STOPPED)).toBe(!isShared);
+    expect(shown(path)).toEqual(isShared ? [STOPPED, HEALTHY] : [HEALTHY]);
   });
 
   test("is shown as stopped after a kill, until it is replaced", async () => {
-    const { world, nodes, create, history } = await inspectedPair(isShared);
+    const { world, nodes, create, history, shown } = await inspectedPair(isShared);
     world.kill(nodes[path]);
     await world.run(30_000);
     expect(history(path).at(-1)).toBe(STOPPED);
     await world.up(create(path));
     await world.run(30_000);
-    expect(history(path).at(-1)).toBe(HEALTHY);
+    expect(shown(path)).toEqual(isShared ? [STOPPED, HEALTHY] : [HEALTHY]);
   });
 
   test("is shown as healthy after a long outage", async () => {

@@ -8,6 +8,7 @@ import { type CrashedRun, type Evidence, RUN_STEPS_MAX, RUNS_MAX } from "../../c
 import { type Crash, makeReport } from "../../crash/make-report.js";
 import { isSafeToCopy } from "../../crash/safe-to-copy.js";
 import { sendableText } from "../../protocol/fields.js";
+import { ACTION_FAILED, type CrashCause } from "../../statechart/crash-cause.js";
 import type { MachineChart } from "../../statechart/describe.js";
 import { revealedData, revealedFields } from "../../statechart/revealed-data.js";
 import { recordedMarks } from "../../statechart/step-marks.js";
@@ -67,17 +68,15 @@ function record(core: NodeCore, crash: RecordedCrash): CrashFields {
   };
 }
 
-/** An async action may reject many steps later. Its own event is then the cause, and not the latest one. */
 function crashingStep({ options }: NodeCore, { steps, cause, thrown, readContext }: RecordedCrash): StepRecord {
   const { number, atMs, value } = steps.at(-1) as StepRecord;
   const step = {
     number,
     atMs,
-    type: recordedType(cause.event.type),
+    ...recordedCause(cause),
     value,
     status: "error",
     error: sendableText(crashText(thrown)),
-    ...recordedMarks({ isIgnored: false, sender: cause.sender ?? null }),
   } as const;
   if (!options.revealPayloads) return step;
   const readIfSafe = (): unknown => {
@@ -89,6 +88,13 @@ function crashingStep({ options }: NodeCore, { steps, cause, thrown, readContext
     data: keptFields(cause.event, REVEALED_BYTES_MAX),
     context: revealedData(readIfSafe, REVEALED_BYTES_MAX),
   };
+}
+
+/** An async action may reject many steps later. Its event has a step already, and is only named again. */
+function recordedCause({ event, sender = null, isLate, thrownBy }: CrashCause): Pick<StepRecord, "type" | "actionOf"> {
+  const type = recordedType(event.type);
+  if (!isLate) return { type, ...recordedMarks({ isIgnored: false, sender }) };
+  return { type: ACTION_FAILED, ...(thrownBy === "action" && { actionOf: type }) };
 }
 
 /** What the evidence has of an event beside its type. */
@@ -131,8 +137,9 @@ export function isEvidenceOf({ chart, revealsPayloads }: Evidence, machineId: st
 
 function loggedEvents(steps: readonly StepRecord[]): string[] {
   const texts: string[] = [];
-  for (const { type, source } of steps.slice(-LOGGED_EVENTS_MAX).toReversed()) {
-    const text = source === undefined ? loggedName(type) : `${loggedName(type)} from ${loggedName(source)}`;
+  for (const { type, source, actionOf } of steps.slice(-LOGGED_EVENTS_MAX).toReversed()) {
+    const name = actionOf === undefined ? loggedName(type) : `an async action of ${loggedName(actionOf)}`;
+    const text = source === undefined ? name : `${name} from ${loggedName(source)}`;
     if (Buffer.byteLength(JSON.stringify([...texts, text])) > LOGGED_EVENTS_BYTES_MAX) break;
     texts.push(text);
   }

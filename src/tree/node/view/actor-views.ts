@@ -2,16 +2,26 @@
 import type { AnyActorRef, InspectionEvent } from "xstate";
 
 const views = new WeakMap<object, AnyActorRef>();
+/** The actor behind each view that `moveView` has changed. */
+const moved = new WeakMap<object, AnyActorRef>();
 
 /** The actor with some fields replaced. A real `_parent` would receive the actor's errors and share its system. */
 export function createView(actor: AnyActorRef, fields: Readonly<Record<PropertyKey, unknown>>): AnyActorRef {
-  const view = new Proxy(actor, {
-    get: (target, key): unknown => {
+  const view: AnyActorRef = new Proxy(actor, {
+    get: (_, key): unknown => {
       if (Object.hasOwn(fields, key)) return fields[key];
+      const target = moved.get(view) ?? actor;
       const value: unknown = Reflect.get(target, key);
       return typeof value === "function" && key !== "constructor" ? value.bind(target) : value;
     },
   });
+  views.set(actor, view);
+  return view;
+}
+
+/** Lets a view, which an inspector may know already, show another actor. */
+export function moveView(view: AnyActorRef, actor: AnyActorRef): AnyActorRef {
+  moved.set(view, actor);
   views.set(actor, view);
   return view;
 }

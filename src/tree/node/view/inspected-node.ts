@@ -1,11 +1,11 @@
 /**
  * Reports one node to the option `inspect`, and keeps the state that is shown for its path true.
  *
- * An inspector shows the last snapshot of a path, whichever process sent it. So a node repeats its snapshot after another
+ * An inspector shows the last snapshot of a session id, whichever process sent it. So a node repeats its snapshot after another
  * process may have reported the path as stopped. A killed node reports nothing, so its parent reports its end, or its
  * children if it is the root.
  */
-import { createActor, type InspectionEvent } from "xstate";
+import { type AnyActorRef, createActor, type InspectionEvent } from "xstate";
 import { coordinationMachine } from "../../../../machines/node/coordination.js";
 import { compareEpochs } from "../../../../machines/node/epoch.js";
 import { decodeEndNotice } from "../../protocol/end-notice.js";
@@ -47,6 +47,7 @@ export function inspectNode(port: InspectedNodePort, inspect: Inspect): (event: 
 
 class InspectedNode implements RunningNode {
   readonly core: NodeCore;
+  readonly view: AnyActorRef;
   isLost = false;
   readonly #port: InspectedNodePort;
   readonly #tree: InspectedTree;
@@ -62,7 +63,7 @@ class InspectedNode implements RunningNode {
     this.#tree = tree;
     // An inspector reads snapshots during a step, which must not cause another step.
     this.#actor = new NodeActorRef(() => port.userNode, { core, ending, coordinator: { actor }, settleCounts() {} });
-    tree.add(core, this.#actor);
+    this.view = tree.add(core, this.#actor);
     core.tap = {
       carried: (from, to, messages) => {
         for (const message of withoutParts(messages)) if (message.kind !== "unknown") this.#carried(from, to, message);
@@ -76,8 +77,7 @@ class InspectedNode implements RunningNode {
     if (this.core.options.recoveryTimeoutMs === null && isOfRecoveryTimeout(event)) return;
     const step = event.type === "@xstate.snapshot" ? event.event.type : null;
     if (step === "xstate.init" && !this.core.isOver) this.#started();
-    const showsState = event.type === "@xstate.snapshot" || event.type === "@xstate.actor";
-    if (!showsState || !this.#tree.running.isOutranked(this)) this.#show(this.#actor.forUser(event));
+    this.#show(this.#actor.forUser(event));
     if (step === "uplink.lost") this.#parentLost();
     if (step === "xstate.stop") this.#stopped();
   }
@@ -89,7 +89,7 @@ class InspectedNode implements RunningNode {
 
   #repeat(): void {
     this.isLost = false;
-    if (this.core.isOver || this.#tree.running.isOutranked(this)) return;
+    if (this.core.isOver) return;
     const snapshot = this.#actor.getSnapshot();
     this.#show({
       type: "@xstate.snapshot",
@@ -116,10 +116,8 @@ class InspectedNode implements RunningNode {
   }
 
   #stopped(): void {
-    const { running } = this.#tree;
     this.#endNotices?.unsubscribe();
-    running.delete(this);
-    for (const node of running.at(this.core.path)) node.repeatSoon();
+    this.#tree.running.delete(this);
   }
 
   #carried(from: string, to: string, message: Message): void {
@@ -154,17 +152,26 @@ class InspectedNode implements RunningNode {
     this.#reportLost(parentPath, this.#port.uplink?.parentBoot ?? null);
   }
 
-  /** Shows a path as stopped, unless a successor of the node with this boot id runs here. */
+  /** Shows the node with this boot id as stopped. If it ran elsewhere, a successor here may have its session id. */
   #reportLost(path: string, boot: string | null): void {
     const tree = this.#tree;
     tree.running.markLost(path, boot);
-    if (!tree.isShownRunning(path) || tree.running.at(path).some((node) => !node.isLost)) return;
+    const nodes = tree.running.at(path);
+    const views =
+      nodes.length === 0 ? [tree.actorAt(path)] : [tree.remoteActorAt(path), ...nodes.map(({ view }) => view)];
+    for (const view of views) {
+      const isAlive = nodes.some((node) => node.view === view && !node.isLost);
+      if (!isAlive && tree.isShownRunning(path, view)) this.#showStopped(path, view);
+    }
+  }
+
+  #showStopped(path: string, actorRef: AnyActorRef): void {
     const input = coordinationInput(NODE_DEFAULTS, path !== rootOf(path));
     const initial = createActor(coordinationMachine, { input }).getSnapshot();
     const context = structuredClone({ ...initial.context, failure: `lost by ${this.core.path}` });
     const snapshot = { ...initial, context, status: "stopped", output: undefined, error: undefined } as const;
     const event = { type: "node.lost" };
-    tree.report(path, { type: "@xstate.snapshot", actorRef: tree.actorAt(path), snapshot, event, rootId: "" });
+    this.#tree.report(path, { type: "@xstate.snapshot", actorRef, snapshot, event, rootId: "" });
   }
 }
 
