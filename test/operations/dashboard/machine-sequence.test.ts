@@ -4,7 +4,10 @@ import { createMachine } from "xstate";
 import { actorKind, actors } from "../../../src/actors.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind, sendToActor } from "../../../src/app.js";
-import { createNode, machineAt, type Node, sendToNode, type StartContext } from "../../../src/index.js";
+import { type Clock, createNode, machineAt, type Node, sendToNode, type StartContext } from "../../../src/index.js";
+import type { NodeCore } from "../../../src/tree/node/core/core.js";
+import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
+import { expectReplicas } from "../../../src/tree/node/core/expected-replicas.js";
 import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
 
@@ -61,6 +64,8 @@ const arrows = () =>
   stage.page.evaluate<string[]>("[...document.querySelectorAll('li [role=img]')].map((arrow) => arrow.ariaLabel)");
 
 beforeAll(async () => {
+  // Otherwise the root lists no live actors for a part of its patient `deadMs`.
+  expectReplicas(coreOf(stage.node("shop")) as NodeCore, []);
   const children = Object.entries({ waiter, kitchen, oven }).map(([id, machine]) => ({ id, machine }));
   const supervision = { childIntensity: 1, cooldownMs: 600_000, backoff: { baseMs: 20 } };
   const bar = await startSupervisor("bar", { children, supervision, revealPayloads: true });
@@ -157,6 +162,38 @@ test("a machine that cannot be read any more is not shown as active", async () =
   await stage.sees(/Unknown\s+idle.*Stale since/s);
 });
 
+test("the nodes below one that does not answer are unknown, and so are their events", async () => {
+  let isOpen = true;
+  const node = await startSupervisor("shut", { children: [{ id: "cook", machine: kitchen }], authorize: () => isOpen });
+  await stage.open(`tree/${node.path}`);
+  await stage.sees(/cook\s+Synchronized\s+idle/);
+  isOpen = false;
+  await node.startChild({ id: "news", machine: oven });
+  await stage.sees(/cook\s+Unknown.*shut does not answer/s);
+  await stage.open(`sequence/${node.path}`);
+  await stage.sees(`The events of ${node.path}.cook are unknown`, DIAGRAM);
+  await stage.checkAccessibility();
+  await stage.node("shop.shipping").terminateChild("shut");
+});
+
+test("a clock that is behind does not put an effect before its cause", async () => {
+  const real = stage.client.clock;
+  const clock: Clock = {
+    now: () => real.now(),
+    wallNow: () => real.wallNow() - 60_000,
+    setTimeout: (callback, delayMs) => real.setTimeout(callback, delayMs),
+    clearTimeout: (timer) => real.clearTimeout(timer),
+    defer: (callback) => real.defer(callback),
+  };
+  const late = await startSupervisor("late", { machine: bill, clock });
+  const machine = createMachine({ on: { ring: { actions: sendToNode(late.path, { type: "add" }) } } });
+  const bell = await startSupervisor("bell", { machine });
+  await send(bell.path, "ring");
+  await stage.open(`sequence/${bell.path}`);
+  await stage.sees(/The clock of shop.shipping.late is about [\d,]{6} ms behind/, DIAGRAM);
+  expect((await arrows()).map((label) => label.split(" ")[0])).toEqual(["(start)", "ring", "add"]);
+});
+
 test("it counts missing steps in place, and says how many machines it leaves out", async () => {
   const start = ({ path, transport }: StartContext) =>
     createNode({ ...PATIENT, path, transport, machine: kitchen, machineOptions: { historyMax: 3 } });
@@ -167,4 +204,6 @@ test("it counts missing steps in place, and says how many machines it leaves out
   await stage.sees("Machines left out: 18.", DIAGRAM);
   expect(await heads()).toHaveLength(12);
   await stage.look("machine-sequence-many");
+  await stage.open("sequence/shop.shipping.many.k7");
+  await stage.sees(/Machines elsewhere that were not read: \d+/, DIAGRAM);
 });

@@ -14,8 +14,8 @@ import { isInScope } from "./selection.js";
 export interface Candidates {
   /** The paths of nodes: those in the scope first, and then by their latest step. */
   readonly nodes: readonly string[];
-  /** How many machine nodes the scope has. */
-  readonly nodesInScope: number;
+  /** The paths of all machine nodes of the tree. */
+  readonly allNodes: readonly string[];
   /** A sample of each kind, as `kind/id`. */
   readonly actors: readonly string[];
   /** Whether a kind has more actors than its sample. */
@@ -58,7 +58,7 @@ export async function findCandidates(source: Source, scope: string): Promise<Can
   const [nodes, samples] = await Promise.all([rankedNodes(source, scope, paths), Promise.all(sampling)]);
   return {
     nodes,
-    nodesInScope: paths.filter((path) => isInScope(scope, path)).length,
+    allNodes: paths,
     actors: Array.from({ length: SAMPLE }, (_, place) => samples.flatMap((names) => names[place] ?? [])).flat(),
     isSample: kinds.length > KINDS_MAX || samples.some(({ length }) => length > SAMPLE),
     durableKinds: durable.map(({ kind }) => kind),

@@ -29,6 +29,8 @@ export interface MachineSequence {
   readonly steps: readonly MachineStep[];
   /** Machines that belong into the diagram or were not read, and have no column. Actors beyond the sample are not counted. */
   readonly machinesLeftOut: number;
+  /** Nodes outside the scope that were not read. Events to them are not known. */
+  readonly unreadElsewhere: number;
   /** Whether there are more actors than were read. */
   readonly isSample: boolean;
   readonly problems: readonly string[];
@@ -37,6 +39,7 @@ export interface MachineSequence {
 const NODES_READ_MAX = 24;
 const ACTORS_READ_MAX = 16;
 const SENDERS_READ_MAX = 12;
+const CANDIDATES_KEPT_MS = 5_000;
 /** Listing, reading and reading the senders follow each other. A silent machine must leave time for the rest. */
 const TIME_SHARES = 6;
 
@@ -50,12 +53,17 @@ export const MACHINE_SEQUENCE_READINGS = {
         ...given,
         within: { ...given.within, timeoutMs: Math.ceil(given.within.timeoutMs / TIME_SHARES) },
       };
-      const candidates = await source.memo.get(["machine candidates", scope], () => findCandidates(source, scope));
+      const find = (): Promise<Candidates> => findCandidates(source, scope);
+      const candidates = await source.memo.get(["machine candidates", scope], find, candidatesKeptMs);
       const histories = await readHistories(source, scope, candidates);
       return sequenceOf(histories, candidates, { scope, onlyProblems });
     },
   ),
 };
+
+function candidatesKeptMs({ problems }: Candidates): number {
+  return problems.length === 0 ? CANDIDATES_KEPT_MS : 0;
+}
 
 function scopeParam(name: string, given: string): string {
   if (!isActorName(param.text(name, given))) assertPath(name, given);
@@ -91,8 +99,9 @@ function sequenceOf(
     .filter(({ name, steps, problem }) => steps.length > 0 || (isInScope(scope, name) && problem !== ""));
   const names = chooseColumns(wanted, scope).toSorted(byPlace);
   const shown = shortened(wanted.filter(({ name }) => names.includes(name)));
-  const readNodes = histories.filter(({ name }) => !isActorName(name) && isInScope(scope, name));
-  const involved = new Set([...wanted.map(({ name }) => name), ...sendersTo(wanted)]);
+  const unread = candidates.allNodes.filter((path) => !offsetsByName.has(path));
+  const unreadInScope = unread.filter((path) => isInScope(scope, path));
+  const involved = new Set([...wanted.map(({ name }) => name), ...sendersTo(wanted), ...unreadInScope]);
   const columnOf = (name: string): MachineColumn => {
     const history = histories.find((each) => each.name === name) ?? unreadHistory(name, candidates.durableKinds);
     const { type, status, state, problem } = history;
@@ -101,7 +110,8 @@ function sequenceOf(
   return {
     columns: names.map(columnOf),
     steps: inOrder(shown.map(({ steps }) => steps)),
-    machinesLeftOut: involved.size - names.length + Math.max(0, candidates.nodesInScope - readNodes.length),
+    machinesLeftOut: involved.size - names.length,
+    unreadElsewhere: unread.length - unreadInScope.length,
     isSample: candidates.isSample || candidates.actors.length > ACTORS_READ_MAX,
     problems: candidates.problems,
   };

@@ -74,11 +74,13 @@ function Unread({ of: { columns, problems } }: { of: MachineSequence }) {
   );
 }
 
-function Omissions({ of: { columns, machinesLeftOut, isSample } }: { of: MachineSequence }) {
+function Omissions({ of: { columns, machinesLeftOut, unreadElsewhere, isSample } }: { of: MachineSequence }) {
   const corrected = columns.filter(({ clockOffsetMs }) => clockOffsetMs !== 0);
   const lines = [
     machinesLeftOut > 0 &&
       `Machines left out: ${count(machinesLeftOut)}. Open the events of a subtree or of one machine.`,
+    unreadElsewhere > 0 &&
+      `Machines elsewhere that were not read: ${count(unreadElsewhere)}. Events to them are not drawn.`,
     isSample && "Only a sample of the actors was read. An actor's page links to its own events.",
     ...corrected.map(
       ({ name, clockOffsetMs }) =>
