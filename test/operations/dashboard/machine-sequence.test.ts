@@ -63,6 +63,11 @@ const heads = () => stage.page.locator(".heads a").allTextContents();
 const arrows = () =>
   stage.page.evaluate<string[]>("[...document.querySelectorAll('li [role=img]')].map((arrow) => arrow.ariaLabel)");
 
+async function crashOven(): Promise<void> {
+  await machineAt(stage.client, OVEN).until("cold");
+  await expect(send(OVEN, "heat")).rejects.toThrow("on fire");
+}
+
 beforeAll(async () => {
   // Otherwise the root lists no live actors for a part of its patient `deadMs`.
   expectReplicas(coreOf(stage.node("shop")) as NodeCore, []);
@@ -76,10 +81,8 @@ beforeAll(async () => {
   await machineAt(stage.client, WAITER).until("serving");
   await send(WAITER, "hurry");
   await send(WAITER, "charge");
-  for (const _ of [1, 2]) {
-    await machineAt(stage.client, OVEN).until("cold");
-    await expect(send(OVEN, "heat")).rejects.toThrow("on fire");
-  }
+  await crashOven();
+  await crashOven();
 });
 
 test("it draws what happened before anyone looked, each event from its sender and after its cause", async () => {
@@ -149,7 +152,7 @@ test("a machine that rests after a crash is listed and counted as crashed", asyn
   await stage.sees(/bar\.oven\s+oven\s+Error\s+the oven is on fire/, "Machine nodes");
   await stage.sees(/oven\s+\(crashed\): 1/, "Machine nodes by state");
   await stage.open(`node/${OVEN}`);
-  await stage.page.locator(".machine-chart .bad").first().waitFor();
+  await expect.poll(() => stage.page.locator(".machine-chart .bad").count()).toBe(1);
   await stage.open(`tree/${BAR}`);
   await stage.look("tree-with-crash");
 });
@@ -160,6 +163,7 @@ test("a machine that cannot be read any more is not shown as active", async () =
   await stage.sees(/Active\s+idle/);
   await stage.node("shop.shipping").terminateChild("gone");
   await stage.sees(/Unknown\s+idle.*Stale since/s);
+  expect(await stage.page.locator(".machine-chart .active").count()).toBe(0);
 });
 
 test("the nodes below one that does not answer are unknown, and so are their events", async () => {
@@ -172,6 +176,7 @@ test("the nodes below one that does not answer are unknown, and so are their eve
   await stage.sees(/cook\s+Unknown.*shut does not answer/s);
   await stage.open(`sequence/${node.path}`);
   await stage.sees(`The events of ${node.path}.cook are unknown`, DIAGRAM);
+  expect(await arrows()).toEqual([]);
   await stage.checkAccessibility();
   await stage.node("shop.shipping").terminateChild("shut");
 });
