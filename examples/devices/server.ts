@@ -4,7 +4,7 @@
 //   site.ts      a supervised machine for each site, which shares a power limit among its chargers
 //   session.ts   a durable actor for each session, which is billed once
 //
-// Read protocol.ts first. grid.test.ts needs no server. Set DATABASE_URL, and run each of these in its own terminal:
+// Read protocol.ts first. The two tests need no server. Set DATABASE_URL, and run each of these in its own terminal:
 //
 //   PORT=3001 npx tsx examples/devices/server.ts
 //   PORT=3002 npx tsx examples/devices/server.ts

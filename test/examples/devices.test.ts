@@ -74,10 +74,13 @@ async function connect(host: string, id: string) {
   return { socket, closed };
 }
 
-test("its test under testApp passes", async () => {
-  const file = join(import.meta.dirname, "../../examples/devices/grid.test.ts");
+test.for([
+  { name: "grid.test.ts", count: 3 },
+  { name: "generated.test.ts", count: 1 },
+])("its $name passes", async ({ name, count }) => {
+  const file = join(import.meta.dirname, "../../examples/devices", name);
   const { stdout } = await promisify(execFile)("npx", ["tsx", "--test", "--test-reporter=tap", file]);
-  expect(stdout).toContain("# pass 3");
+  expect(stdout).toContain(`# pass ${count}`);
 });
 
 test(

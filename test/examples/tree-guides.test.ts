@@ -110,7 +110,7 @@ test(
   },
 );
 
-test.for(["shop.test.mts", "desk.test.mts", "pump.test.mts"])(
+test.for(["shop.test.mts", "desk.test.mts", "gate.test.mts", "pump.test.mts"])(
   "the generated tests of %s pass",
   { timeout: 120_000 },
   async (file) => {
