@@ -81,7 +81,7 @@ test("a child that is down fails as before, with its crash beside the error", as
     "events up to the crash, newest first:",
     "  TIME  lift (crashed in bare)  from yard",
     "  TIME  drop -> bare  from yard",
-    "  TIME  knock (ignored in ready)  from yard",
+    "  TIME  knock (ignored: no transition in state ready)  from yard",
     "  TIME  (start) -> ready",
     expect.stringContaining("set the option revealPayloads"),
     "",

@@ -126,7 +126,9 @@ test("explain gives the error of a run once if it has paused the actor", async (
 test("explain and history mark an ignored event", async () => {
   await first.actors.of(order).create("o-1");
   for (let courier = 0; courier < 2; courier++) await first.actors.of(order).send("o-1", { type: "accept" });
-  expect(await cli("explain actor order o-1")).toMatch(/accept \(ignored in assigned\)\n.* accept -> assigned\n/);
+  expect(await cli("explain actor order o-1")).toMatch(
+    /accept \(ignored: no transition in state assigned\) {2}from shop\.\S+\n.* accept -> assigned {2}from shop\./,
+  );
   expect(await cli("explain actor order o-1")).toContain("Its last event, accept, was ignored.");
   expect(await cli("actor history order o-1")).toMatch(/accept +assigned\b.*\n.*accept \(ignored\) +assigned/);
 });
@@ -135,7 +137,7 @@ test("live explain marks an ignored event", async () => {
   const actor = await first.live.of(charger).start("c-1");
   for (let press = 0; press < 2; press++) await actor.send({ type: "light" });
   expect(await cli("live explain charger c-1")).toMatch(
-    /light \(ignored in on\) {2}from shop\.\S+\n.* light -> on {2}from shop\./,
+    /light \(ignored: no transition in state on\) {2}from shop\.\S+\n.* light -> on {2}from shop\./,
   );
 });
 

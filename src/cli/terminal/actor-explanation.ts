@@ -7,7 +7,7 @@ import { counted } from "../../operations/observe/words.js";
 import { ignoredNote } from "../../operations/observe/actor-summary.js";
 import { commandText, withCommands } from "./advice.js";
 import { read, timeOf } from "./list-page.js";
-import { historyLines } from "./machine-text.js";
+import { historyLines, inState, thrownAtLines } from "./machine-text.js";
 import { payloadLines } from "./text.js";
 import type { Visit } from "./visit.js";
 
@@ -18,6 +18,7 @@ interface HandledFailure {
   readonly lines: readonly string[];
 }
 
+const SENDERS_NOTE = "some senders are not known: they are not stored, so they are lost when the actor sleeps or moves";
 const FAILED_STATES: ReadonlySet<string> = new Set(["dead", "expired", "cancelled", "failed"]);
 
 export async function explainActor(here: Visit, kind: string, id: string): Promise<Explanation> {
@@ -26,10 +27,12 @@ export async function explainActor(here: Visit, kind: string, id: string): Promi
   const { status, state, host, shard, revision } = found;
   const handled = await readHandledFailure(here, actor);
   const summary = summaryOf(actor);
+  const events = found.events.map((event) => ({ ...event, from: event.source }));
   const resume = commandText("actor", "resume", kind, id);
   const lines = [
-    `${kind} ${id} is ${status} in the state ${state}, at revision ${revision}, on ${host} (shard ${shard})`,
+    `${kind} ${id} is ${status}${inState(state)}, at revision ${revision}, on ${host} (shard ${shard})`,
     summary + ignoredNote(found),
+    ...thrownAtLines(found.pause?.error),
     ...found.invocations.map((invocation) => invocationLine(invocation, summary)),
     ...(found.pause === null ? [] : [`to continue: fix the cause, then use ${resume}`]),
     ...(found.crash === null ? [] : ["to repeat it in a test: give the output of --json to replayCrash"]),
@@ -40,9 +43,14 @@ export async function explainActor(here: Visit, kind: string, id: string): Promi
     ...found.undelivered.map(
       (each) => `undelivered: ${counted(each.count, "message")} to ${each.kind}: ${each.reason}`,
     ),
-    ...historyLines(found),
+    ...historyLines({ ...found, handled: status === "paused" ? [] : found.handled, events }),
+    ...(found.events.some(lacksSender) ? [SENDERS_NOTE] : []),
   ];
   return { lines, facts: { ...found, failure: handled.failure } };
+}
+
+function lacksSender({ cause, source }: Actor["events"][number]): boolean {
+  return source === undefined && (cause === "caller" || cause === "message");
 }
 
 /** Leaves out what the line of a task or run says: its id, its state and its error. */

@@ -1,4 +1,5 @@
 /** Readings and actions for durable actors. They need no kind object: charts come from the hosts. */
+import { isDeepStrictEqual } from "node:util";
 import { summaryWithoutWork } from "../../../machines/state/legacy-wording.js";
 import { actors } from "../../actors/cluster/actors.js";
 import { KindHandle } from "../../actors/cluster/actors-of.js";
@@ -95,7 +96,7 @@ export const ACTOR_READINGS = {
       active: activeStates(actor.value),
       handled: status === "done" ? [] : handledEvents(chart, actor.value),
       undelivered: actor.undelivered,
-      context: payload(actor.context),
+      context: isUnreadable(actor) ? null : payload(actor.context),
       output: payload(actor.output),
       pause: pause && { ...pause, error: pause.error && shownError(pause.error) },
       crash: reportPayloadOf({ report: actor.crash }),
@@ -232,6 +233,11 @@ async function summaryOf(source: Source, info: KindInfo) {
 
 function hostsOf({ hosts }: KindInfo) {
   return hosts.map(({ shards, ...host }) => ({ ...host, shards: shards.length }));
+}
+
+/** A host answers with an empty state and an empty context for a snapshot that it cannot decode. */
+function isUnreadable({ pause, value, context }: ActorExplanation): boolean {
+  return pause?.cause === "snapshot" && isDeepStrictEqual([value, context], [{}, {}]);
 }
 
 /** Newest first. */

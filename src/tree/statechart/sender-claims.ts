@@ -17,7 +17,8 @@ const ACTOR = Symbol("actor");
 /** A kind's name, a slash and an id. */
 const ACTOR_NAME = /^[A-Za-z][\w-]{0,31}\/./s;
 const ACTOR_NAME_LENGTH_MAX = 32 + 1 + 1_024;
-const FIELD_BYTES = 12;
+const FIELD_BYTES = 16;
+const ESCAPED_IN_JSON = /["\\\p{Cc}]/u;
 
 interface ActorSystem {
   [ACTOR]?: NamedActor;
@@ -34,9 +35,11 @@ export function actorNameOf(system: object): string | undefined {
   return actor && `${actor.kind}/${actor.id}`;
 }
 
-/** The most that a claim adds to a message. In JSON, one character may take six bytes. */
+/** The most that a claim adds to a message. A header counts three bytes a character, after it was escaped twice. */
 export function claimBytesOf(claim: string | undefined): number {
-  return claim === undefined ? 0 : FIELD_BYTES + 6 * claim.length;
+  if (claim === undefined) return 0;
+  const escapedLength = ESCAPED_IN_JSON.test(claim) ? 7 * claim.length : claim.length;
+  return FIELD_BYTES + 3 * escapedLength;
 }
 
 /** Leaves out a claim that might make its event too large to be sent. */

@@ -1,0 +1,137 @@
+/** Operators see which machine has sent an event, for each pair of supervised, live and durable machines. */
+import { describe, expect, it } from "vitest";
+import { type AnyStateMachine, createMachine } from "xstate";
+import { actorKind, actors } from "../../../src/actors.js";
+import { KindHandle } from "../../../src/actors/cluster/actors-of.js";
+import { LiveKindHandle } from "../../../src/actors/live/live-actors-of.js";
+import { liveActors } from "../../../src/actors/live/live.js";
+import { callLive, liveKind, sendToActor } from "../../../src/app.js";
+import { type Node, sendToNode } from "../../../src/index.js";
+import { Observer } from "../../../src/operations/observe/observer.js";
+import { MACHINE_SEND, ONE_WAY, SENDERS } from "../../../src/tree/protocol/machine-events.js";
+import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
+import { CREATE, note, sender, tree } from "./kit.js";
+
+type Tree = Awaited<ReturnType<typeof tree>>;
+type Shown = { event: string; from?: string; source?: string; isFromMachine?: boolean };
+
+const GO = { type: "go" };
+const NOTE = { type: "note" };
+
+/** The senders of the notes, oldest first. Plain code is in brackets. */
+function sendersOf(reading: { readonly events: readonly Shown[] } | null): (string | undefined)[] {
+  const notes = (reading?.events ?? []).filter(({ event }) => event === "note").toReversed();
+  return notes.map(({ from, source = from, isFromMachine }) => (isFromMachine ? source : source && `(${source})`));
+}
+
+function reader({ cluster }: Tree) {
+  const observer = new Observer(cluster.root);
+  return {
+    node: async () => sendersOf(await cluster.settle(observer.read("machine", { path: "shop.host" }))),
+    live: async () => sendersOf(await cluster.settle(observer.read("liveActor", { kind: "socket", id: "x" }))),
+    durable: async () => sendersOf(await cluster.settle(observer.read("actor", { kind: "bill", id: "x" }))),
+  };
+}
+
+function toAll({ live, durable }: Tree): AnyStateMachine {
+  return sender(sendToNode("shop.host", note), sendToActor(live, "x", note), sendToActor(durable, "x", note, CREATE));
+}
+
+/** Each runs the machine in or below the node, gives it `go`, and returns its name. */
+const RUNNERS = {
+  async supervised(made: Tree, node: Node, machine: AnyStateMachine): Promise<string> {
+    await made.cluster.settle(node.startChild({ id: "clerk", machine }));
+    await made.tell(`${node.path}.clerk`, "go");
+    return `${node.path}.clerk`;
+  },
+  async live({ cluster }: Tree, node: Node, machine: AnyStateMachine): Promise<string> {
+    const handle = await cluster.settle(liveActors(node).of(liveKind("phone", machine)).start("ü 1"));
+    await cluster.settle(handle.send(GO));
+    return "phone/ü 1";
+  },
+  async durable({ cluster }: Tree, node: Node, machine: AnyStateMachine): Promise<string> {
+    const kind = actorKind("cart", machine);
+    await cluster.settle(actors(node).host([kind], { state: cluster.state }));
+    await cluster.settle(actors(node).of(kind).send("a/b", GO, CREATE));
+    return "cart/a/b";
+  },
+};
+
+describe.each(Object.entries(RUNNERS))("a %s machine", (_, run) => {
+  it.each(["the receivers' node", "another node"])("in %s is the sender at all three receivers", async (where) => {
+    const made = await tree();
+    const name = await run(made, where === "another node" ? await made.add("site") : made.host, toAll(made));
+    await made.world.run(1_000);
+    const read = reader(made);
+    expect([await read.node(), await read.live(), await read.durable()]).toEqual([[name], [name], [name]]);
+  });
+
+  it("is the sender of its callLive", async () => {
+    const made = await tree();
+    const calling = { invoke: { src: "call", input: { id: "x", event: NOTE } } };
+    const machine = createMachine(
+      { initial: "idle", states: { idle: { on: { go: "calling" } }, calling } },
+      { actors: { call: callLive(made.live) } },
+    );
+    const name = await run(made, await made.add("site"), machine);
+    await made.world.run(1_000);
+    expect(await reader(made).live()).toEqual([name]);
+  });
+});
+
+it("the events of several actors share one call, and each keeps its sender", async () => {
+  const calls: string[] = [];
+  const authorize = ({ name }: { name: string }): boolean => calls.push(name) > 0;
+  const made = await tree({ host: { authorize } });
+  const phones = liveActors(await made.add("site")).of(liveKind("phone", sender(sendToNode("shop.host", note))));
+  const handles = await made.cluster.settle(Promise.all(["a", "b", "c"].map((id) => phones.start(id))));
+  await made.cluster.settle(Promise.all(handles.map((handle) => handle.send(GO))));
+  await made.world.run(1_000);
+  expect(calls.filter((name) => name === MACHINE_SEND)).toHaveLength(1);
+  expect(await reader(made).node()).toEqual(["phone/a", "phone/b", "phone/c"]);
+});
+
+it("an event that fills most of a message arrives without a sender", async () => {
+  const made = await tree();
+  const site = await made.add("site");
+  const n = "x".repeat(runtimeOf(site).core.maxBodyBytes() - 1_500);
+  const kind = liveKind("phone", sender(sendToNode("shop.host", { type: "note", n })));
+  const phone = await made.cluster.settle(liveActors(site).of(kind).start("y".repeat(1_000)));
+  await made.cluster.settle(phone.send(GO));
+  await made.world.run(5_000);
+  expect(made.logged("machine.dropped")).toEqual([]);
+  expect(await reader(made).node()).toEqual([undefined]);
+});
+
+it("a durable actor shows its plain callers, and forgets its senders when it sleeps", async () => {
+  const made = await tree();
+  const site = await made.add("site");
+  const send = (node: Node) => made.cluster.settle(actors(node).of(made.durable).send("x", NOTE, CREATE));
+  for (const node of [site, made.host, site]) await send(node);
+  expect(await reader(made).durable()).toEqual(["(shop.site)", "(shop.host)", "(shop.site)"]);
+  await made.world.run(60_000);
+  await send(made.host);
+  expect(await reader(made).durable()).toEqual([undefined, undefined, undefined, "(shop.host)"]);
+  for (let count = 0; count < 11; count++) await send(site);
+  await send(made.host);
+  expect(await reader(made).durable()).toEqual([...Array.from({ length: 9 }, () => "(shop.site)"), "(shop.host)"]);
+});
+
+it("a claim that cannot be true leaves its event without a sender", async () => {
+  const made = await tree();
+  const { cluster } = made;
+  const site = await made.add("site");
+  const claims = ["shop.host", "no kind/x", `phone/${"x".repeat(2_000)}`];
+  for (const claim of claims) {
+    const message = { id: "x", event: NOTE, sender: claim };
+    await cluster.settle(KindHandle.sendAs(actors(site).of(made.durable), message, CREATE));
+    await cluster.settle(LiveKindHandle.sendAs(liveActors(site).of(made.live), message));
+  }
+  for (const header of [...claims.map((claim) => JSON.stringify([claim])), "[7]", "[", "{}"]) {
+    const meta = { [ONE_WAY]: "", [SENDERS]: header };
+    await cluster.settle(runtimeOf(site).caller.call("shop.host", MACHINE_SEND, NOTE, { meta }));
+  }
+  const read = reader(made);
+  const all = [...(await read.node()), ...(await read.live()), ...(await read.durable())];
+  expect(all).toEqual(Array.from({ length: 12 }));
+});
