@@ -6,7 +6,7 @@ import { actorKind, actors } from "../../../src/actors.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { Cluster } from "../../actors/cluster/kit.js";
 
-test("it has no context, while an actor with an empty one shows that", async () => {
+test("it has no context, while an actor with an empty context has one", async () => {
   const cluster = new Cluster({});
   const kind = actorKind("till", createMachine({}));
   const node = cluster.node("host");
@@ -24,5 +24,5 @@ test("it has no context, while an actor with an empty one shows that", async () 
   await cluster.settle(actors(node).host([kind], { state: cluster.state }));
   const read = (id: string) => cluster.settle(new Observer(cluster.root).read("actor", { kind: "till", id }));
   expect(await read("damaged")).toMatchObject({ status: "paused", context: null });
-  expect(await read("whole")).toMatchObject({ status: "active", context: { value: {} } });
+  expect(await read("whole")).toMatchObject({ status: "active", context: { kind: "withheld" } });
 });
