@@ -104,7 +104,11 @@ function Details({ of }: { of: Actor }) {
       {undelivered.length > 0 && <Undelivered of={undelivered} />}
       <div class="columns">
         <Card title="Data">
-          <Payloads of={{ Context: context, ...(output && { Output: output }) }} />
+          {context === null && pause?.cause === "snapshot" ? (
+            <p class="empty">Unknown: the stored snapshot cannot be read.</p>
+          ) : (
+            <Payloads of={{ Context: context, ...(output && { Output: output }) }} />
+          )}
         </Card>
         <About of={of} />
       </div>
