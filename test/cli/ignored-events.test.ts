@@ -45,6 +45,7 @@ beforeAll(async () => {
   if (first === undefined || second === undefined) throw new Error("a connection is missing");
   const children = [
     { id: "door", machine: door },
+    { id: "wicket", machine: door, machineOptions: { historyMax: 2 } },
     { id: "latch", machine: latch },
     { id: "catch", machine: latch },
   ];
@@ -91,6 +92,13 @@ test.for(["machine explain inn.door", "live explain gate 1", "actor explain hatc
     expect(close).not.toHaveProperty("refusedBy");
   },
 );
+
+test("machine explain shows an ignored event that routine ones have pushed out", async () => {
+  for (const type of ["open", "ping", "ping"]) await machineAt(hall, "inn.wicket").send({ type });
+  expect(await cli("machine explain inn.wicket")).toMatch(
+    /\nearlier ignored events.*\n.* open \(ignored: .* hasKey.*\n$/,
+  );
+});
 
 test("actor explain says why a sender is missing, and still names the guard", async () => {
   await actors(hall).of(napper).send("1", { type: "open" });
