@@ -1,14 +1,15 @@
 /** `fractal-tree inspect` */
-import { serveInspector } from "../dashboard.js";
+import { serveView } from "../operations/dashboard/inspector/inspector.js";
 import { present } from "../operations/observe/params.js";
 import { printHelp, visit } from "./terminal/visit.js";
 import { FLAG, parseArguments, TEXT, TEXTS, wholeNumber } from "./usage.js";
 import { PAGE_HELP, PAGE_OPTIONS, pageOf } from "./web-page.js";
 
-const USAGE = "usage: fractal-tree inspect [PATH] [--actors-max N] [--heartbeats] [--port N] [--json]";
+const USAGE = "usage: fractal-tree inspect [PATH] [--machines] [--actors-max N] [--heartbeats] [--port N] [--json]";
 const HELP = `Shows a tree, or the subtree at PATH, in Stately's inspector, whose scripts can read all that is shown.
 Payloads come only from nodes with the option revealPayloads.
 ${PAGE_HELP}
+  --machines           shows only machines and their events, without the nodes and their COORD_* messages
   --actors-max N       nodes that are shown, those nearest to the top first. Default: 200
   --actor KIND[/ID]    shows this durable actor, or ten of this kind. May be repeated. Default: ten of each kind
   --live KIND[/ID]     the same for live actors. With one of these two flags, only the named actors are shown
@@ -20,6 +21,7 @@ const OPTIONS = {
   "actors-max": TEXT,
   actor: TEXTS,
   live: TEXTS,
+  machines: FLAG,
   heartbeats: FLAG,
   "inspector-url": TEXT,
 } as const;
@@ -39,7 +41,8 @@ export async function inspect(args: readonly string[]): Promise<number> {
     }),
     actorsMax: wholeNumber("actors-max", flags["actors-max"], USAGE) ?? 200,
   };
+  const view = { machinesOnly: flags.machines === true };
   return visit({ flags, usage: USAGE, path: words[0] }, (here) =>
-    page.keepOpen("inspector", serveInspector(here.client, { ...options, path: here.path }), here),
+    page.keepOpen("inspector", serveView(here.client, { ...options, path: here.path }, view), here),
   );
 }

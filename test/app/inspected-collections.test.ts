@@ -15,12 +15,12 @@ describe.each(["node", "live actor"])("the context of a %s", (kind) => {
     else await app.live.of(liveKind("table", machine)).start("t1");
     const inspection = new Inspection(app.node, { path: "shop", actorsMax: 20, heartbeats: false, payloads });
     onTestFinished(() => inspection.close());
-    return await vi.waitUntil(async () => {
+    const seated = await vi.waitUntil(async () => {
       const { events } = await inspection.round();
       const snapshots = events.flatMap((event) => ("snapshot" in event ? [event.snapshot] : []));
-      return (snapshots as { value?: unknown; context?: object }[]).findLast(({ value }) => value === "seated")
-        ?.context;
+      return (snapshots as { value?: unknown; context?: object }[]).findLast(({ value }) => value === "seated");
     }, PATIENTLY);
+    return seated.context;
   }
 
   test("shows its collections, without hidden fields and secrets", async () => {
@@ -41,14 +41,14 @@ describe.each(["node", "live actor"])("the context of a %s", (kind) => {
 
   test("is withheld unless both the node and the inspector allow payloads", async () => {
     const context = { dishes: new Set(["soup"]) };
-    expect(await shown(context, false)).toEqual({});
-    expect(await shown(context, true, false)).toEqual({});
+    expect(await shown(context, false)).toBeUndefined();
+    expect(await shown(context, true, false)).toBeUndefined();
   });
 
   test("is left out if a collection is too large or contains itself", async () => {
     const cycle = new Set<unknown>();
     cycle.add(cycle);
-    expect(await shown({ cycle }, true)).toEqual({});
-    expect(await shown({ seats: new Set(Array.from({ length: 20_000 }).keys()) }, true)).toEqual({});
+    expect(await shown({ cycle }, true)).toBeUndefined();
+    expect(await shown({ seats: new Set(Array.from({ length: 20_000 }).keys()) }, true)).toBeUndefined();
   });
 });

@@ -51,6 +51,15 @@ const OF_ACCESS = ["token", "origins", "payloads"] as const;
  * ```
  */
 export async function serveInspector(endpoint: Endpoint, options: InspectorOptions = {}): Promise<Listening> {
+  return await serveView(endpoint, options, { machinesOnly: false });
+}
+
+/** As `serveInspector`, with the choices that only the command line offers. */
+export async function serveView(
+  endpoint: Endpoint,
+  options: InspectorOptions,
+  view: Pick<InspectionPlan, "machinesOnly">,
+): Promise<Listening> {
   known("options", record("options", options), [
     ...OF_ACCESS,
     "host",
@@ -67,7 +76,7 @@ export async function serveInspector(endpoint: Endpoint, options: InspectorOptio
     Object.entries(options).filter(([name]) => OF_ACCESS.some((each) => each === name)),
   );
   const admission = new Admission(access);
-  const audience = new Audience(() => new Inspection(endpoint, plan));
+  const audience = new Audience(() => new Inspection(endpoint, { ...plan, ...view }));
   const frame = frameOf(options);
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     secure(response, `${POLICY}; frame-src ${frame.origin}`);
