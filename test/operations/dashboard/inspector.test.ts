@@ -1,31 +1,19 @@
 /** The bridge to Stately's inspector in a real browser, whose frame runs Stately's own receiver; and the dashboard's sequence diagram. */
-import { once } from "node:events";
-import type { Readable } from "node:stream";
-import { build } from "esbuild";
 import type { Page } from "playwright-core";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, actors } from "../../../src/actors.js";
 import { serveInspector } from "../../../src/dashboard.js";
 import type { InspectionEvent } from "../../../src/operations/dashboard/inspector/actors.js";
-import { listen } from "../../../src/operations/dashboard/listen.js";
 import { createNode, machineAt, memoryTransport } from "../../../src/index.js";
-import { type RunningCli, startCli } from "../../cli/run-cli.js";
 import { eventually } from "../../support/eventually.js";
+import { receivedBy, serveReceiver, startInspectCommand } from "./inspector-page.js";
 import { order, sorter } from "./machine-examples.js";
 import { Stage, TOKEN } from "./stage.js";
 
 const stage = new Stage();
 
-const contents = `import { createBrowserReceiver } from "@statelyai/inspect";
-window.received = [];
-createBrowserReceiver().subscribe((event) => received.push(event));`;
-const { outputFiles } = await build({
-  stdin: { contents, resolveDir: import.meta.dirname },
-  bundle: true,
-  write: false,
-});
-const receiver = await listen((_, response) => response.end(`<!doctype html><script>${outputFiles[0]?.text}</script>`));
+const receiver = await serveReceiver();
 afterAll(() => receiver.close());
 
 async function open(url: string): Promise<Page> {
@@ -38,7 +26,7 @@ async function open(url: string): Promise<Page> {
 /** Waits until the frame has received such an event. */
 function gets(page: Page, wanted: object): Promise<readonly InspectionEvent[]> {
   return eventually(async () => {
-    const received = (await page.frames()[1]?.evaluate<InspectionEvent[]>("received")) ?? [];
+    const received = await receivedBy(page);
     expect(received).toContainEqual(like(wanted));
     return received;
   });
@@ -46,13 +34,8 @@ function gets(page: Page, wanted: object): Promise<readonly InspectionEvent[]> {
 
 const like = (fields: object): unknown => expect.objectContaining(fields);
 
-/** Starts `fractal-tree inspect`, and resolves once it listens. */
-async function startInspect(...args: readonly string[]): Promise<{ readonly cli: RunningCli; readonly url: string }> {
-  const where = ["--tree", "shop", "--servers", stage.server.url, "--inspector-url", receiver.url];
-  const cli = startCli(["inspect", ...where, "--timeout-ms", "120000", "--json", ...args]);
-  onTestFinished(() => void cli.child.kill("SIGKILL"));
-  const { url } = JSON.parse(String(await once(cli.child.stdout as Readable, "data"))) as { url: string };
-  return { cli, url };
+function startInspect(...args: readonly string[]): ReturnType<typeof startInspectCommand> {
+  return startInspectCommand(["--tree", "shop", "--servers", stage.server.url, "--inspector-url", receiver.url, ...args]);
 }
 
 test("the command shows the nodes of another process, their messages and a restart, also to a late browser", async () => {

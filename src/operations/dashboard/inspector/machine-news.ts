@@ -1,6 +1,7 @@
 /** What the readers of nodes' machines, live actors and durable actors hand to the inspector, in one form. */
 import type { StateValue } from "xstate";
 import type { MachineChart } from "../../../tree/statechart/describe.js";
+import type { StepRecord } from "../../../tree/statechart/step-record.js";
 import { disclose, payload, type PayloadPolicy } from "../../observe/payloads.js";
 import type { OffsetRange } from "./clocks.js";
 
@@ -15,7 +16,7 @@ export interface UserSnapshot {
   readonly error?: string;
 }
 
-/** Steps that the inspector could not read. */
+/** Steps that the inspector could not read. There are none if the count is 0 and the gap is not open. */
 export interface Gap {
   readonly count: number;
   /** Set if a run has ended unseen, so that there may be more steps than `count`. */
@@ -65,6 +66,19 @@ export type MachineNews = MachineReading | FailedReading;
 
 export function machineIdOf(path: string): string {
   return `${path}/machine`;
+}
+
+/** Who sent a step's event, and why it was ignored. */
+export function marksOf({
+  source,
+  isFromMachine,
+  isHandled,
+  refusedBy,
+}: Pick<StepRecord, "source" | "isFromMachine" | "isHandled" | "refusedBy">): Pick<UserStep, "sender" | "refusedBy"> {
+  return {
+    ...(typeof source === "string" && { sender: { kind: isFromMachine === true ? "machine" : "code", name: source } }),
+    ...(isHandled === false && { refusedBy: Array.isArray(refusedBy) ? refusedBy : [] }),
+  };
 }
 
 /** A user's value as the policy allows it; undefined if it is withheld or too long. */

@@ -16,7 +16,7 @@ import {
   type Gap,
   type MachineNews,
   type MachineReading,
-  type StepSender,
+  marksOf,
   type UserSnapshot,
   type UserStep,
 } from "./machine-news.js";
@@ -72,7 +72,7 @@ export class StepReader {
     // The answer for a machine that is down has the time of the node that keeps its evidence.
     const offset = detail.absence === undefined ? narrowed(this.#offset, measured) : (this.#offset ?? measured);
     const { steps, gapAfter } = this.#stepsOf(detail, current, crashes);
-    const own = { ...this.#place, chart, snapshot: this.#snapshotOf(current), steps, offset, ...gapAfter };
+    const own = { ...this.#place, chart, snapshot: this.#snapshotOf(current), steps, gapAfter, offset };
     const news = disclose([own, ...this.#innerNews(detail, offset)], this.#policy);
     this.#position = {
       boot: detail.boot,
@@ -110,8 +110,7 @@ export class StepReader {
         isOpen = false;
       }
     }
-    const gap = { count: current.number - after, isOpen };
-    return { steps, gapAfter: isGap(gap) && { gapAfter: gap } };
+    return { steps, gapAfter: { count: current.number - after, isOpen } };
   }
 
   /** An inner machine is one actor through all its runs. One that is no longer listed has ended if its node has. */
@@ -145,25 +144,20 @@ export class StepReader {
       snapshot: this.#snapshotOf(current),
       steps: told,
       offset,
-      ...(isGap(gapAfter) && { gapAfter }),
+      gapAfter,
     };
   }
 
   #stepOf(step: StepRecord, gapBefore: Gap): UserStep {
-    const sender = this.#senderOf(step);
+    const { innerSource } = step;
     return {
       atMs: step.atMs,
       event: { ...(allowedValue(step.data, this.#policy) as object | undefined), type: step.type },
       snapshot: this.#snapshotOf(step),
-      ...(sender !== null && { sender }),
-      ...(step.isHandled === false && { refusedBy: Array.isArray(step.refusedBy) ? step.refusedBy : [] }),
-      ...(isGap(gapBefore) && { gapBefore }),
+      ...marksOf(step),
+      ...(typeof innerSource === "string" && { sender: { kind: "shown", name: this.#idOf(innerSource) } }),
+      gapBefore,
     };
-  }
-
-  #senderOf({ source, isFromMachine, innerSource }: StepRecord): StepSender | null {
-    if (typeof innerSource === "string") return { kind: "shown", name: this.#idOf(innerSource) };
-    return typeof source === "string" ? { kind: isFromMachine === true ? "machine" : "code", name: source } : null;
   }
 
   #snapshotOf({ status, value, context, error }: StepRecord): UserSnapshot {
@@ -201,8 +195,4 @@ function withCrashes(steps: readonly StepRecord[], runs: readonly CrashedRun[], 
   const all = [...runs.flatMap((run) => run.steps), ...steps, ...runs.map(crashingStepOf)];
   const byNumber = new Map(all.filter(({ number }) => number <= current.number).map((step) => [step.number, step]));
   return [...byNumber.values()].toSorted((one, other) => one.number - other.number);
-}
-
-function isGap({ count, isOpen }: Gap): boolean {
-  return count > 0 || isOpen;
 }
