@@ -44,7 +44,7 @@ const EXHAUSTIVE = files([
   "test/nats/{fuzz,jet-stream-{accounts,copies,damage,faults,split},raft-recovery,workflow-features}.test.ts",
   "test/nats/processes/{restarts,rolling,stalls}.test.ts",
   "test/nats/slow-linked-site.test.ts",
-  "test/operations/dashboard/{inspector,live-actors,machines,nodes,overview,problems,programs,services}.test.ts",
+  "test/operations/dashboard/{inspector,inspector-truth,live-actors,machines,nodes,overview,problems,programs,services}.test.ts",
   "test/package/required-programs.test.ts",
   "test/postgres/{cached-statements,idle,long-snapshot,same-as-test-app}.test.ts",
   "test/simulation/releases/many-seeds.test.ts",

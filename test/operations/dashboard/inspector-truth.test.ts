@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, inject, onTestFinished, test } from "vitest";
 import { actorKind, actors } from "../../../src/actors.js";
+import { liveKind } from "../../../src/actors/live/declare-kind.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { createNode, machineAt } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
@@ -64,11 +65,11 @@ async function stage() {
   const truthOf = async (player: Player): Promise<string[]> =>
     (await readFile(file, "utf8")).split("\n").flatMap((line) => (line.startsWith(player) ? line.slice(2) : []));
   const received = async () => (await receivedBy(page)) as unknown as readonly Received[];
-  return { club, west, startWest, proxy, truthOf, received };
+  return { club, file, west, startWest, proxy, truthOf, received };
 }
 
 test("through crashes, a burst, an outage and a kill, each step is shown or counted, with its true sender", async () => {
-  const { club, west, startWest, proxy, truthOf, received } = await stage();
+  const { club, file, west, startWest, proxy, truthOf, received } = await stage();
   const east = machineAt(club, "club.east");
   let serial = 0;
   /** Resolves when the ball has reached the end of its route. */
@@ -105,7 +106,8 @@ test("through crashes, a burst, an outage and a kill, each step is shown or coun
     await expect(east.send({ type })).rejects.toMatchObject({ code: "MACHINE_CRASHED" });
     await play("ew");
   }
-  await expect(liveActors(club).of("fan").send("1", { type: "foul.3" })).rejects.toThrow("foul.3");
+  const fans = liveActors(club).of(liveKind("fan", playerMachine("f", file)));
+  await expect(fans.send("1", { type: "foul.3" })).rejects.toThrow("foul.3");
   await play("ef");
   await agrees();
 
