@@ -50,7 +50,8 @@ export function playerMachine(player: Player, file: string): AnyStateMachine {
   }));
   const record = ({ self }: { readonly self: AnyActorRef }): object => {
     self.system.inspect((seen) => {
-      if (seen.type === "@xstate.event" && seen.actorRef === self) appendFileSync(file, `${player} ${seen.event.type}\n`);
+      if (seen.type === "@xstate.event" && seen.actorRef === self)
+        appendFileSync(file, `${player} ${seen.event.type}\n`);
     });
     return {};
   };

@@ -33,7 +33,9 @@ const ALL = Object.keys(PLAYERS) as Player[];
 function shownSteps(received: readonly Received[], player: Player): string[] {
   return received
     .filter(({ type, sessionId }) => type === "@xstate.event" && sessionId === PLAYERS[player])
-    .flatMap(({ event: { type, missing = 0 } }) => (type.startsWith("(") ? Array<string>(missing).fill(MISSING) : type));
+    .flatMap(({ event: { type, missing = 0 } }) =>
+      type.startsWith("(") ? Array<string>(missing).fill(MISSING) : type,
+    );
 }
 
 async function stage() {
@@ -56,6 +58,7 @@ async function stage() {
     return child;
   };
   await club.start();
+  const fans = liveActors(club).of(liveKind("fan", playerMachine("f", file)));
   await actors(club).host([actorKind("book", playerMachine("b", file))]);
   await actors(club).of("book").create("1");
   const west = await startWest();
@@ -65,11 +68,11 @@ async function stage() {
   const truthOf = async (player: Player): Promise<string[]> =>
     (await readFile(file, "utf8")).split("\n").flatMap((line) => (line.startsWith(player) ? line.slice(2) : []));
   const received = async () => (await receivedBy(page)) as unknown as readonly Received[];
-  return { club, file, west, startWest, proxy, truthOf, received };
+  return { club, fans, west, startWest, proxy, truthOf, received };
 }
 
 test("through crashes, a burst, an outage and a kill, each step is shown or counted, with its true sender", async () => {
-  const { club, file, west, startWest, proxy, truthOf, received } = await stage();
+  const { club, fans, west, startWest, proxy, truthOf, received } = await stage();
   const east = machineAt(club, "club.east");
   let serial = 0;
   /** Resolves when the ball has reached the end of its route. */
@@ -85,7 +88,9 @@ test("through crashes, a burst, an outage and a kill, each step is shown or coun
       const all = await received();
       for (const player of ALL) {
         const shown = shownSteps(all, player);
-        const truth = (await truthOf(player)).map((type, place) => (shown[place] === MISSING ? MISSING : type));
+        // An invoked machine is recorded only from the first reading on, which comes after its start.
+        const recorded = (await truthOf(player)).filter((type) => player !== "r" || type !== "xstate.init");
+        const truth = recorded.map((type, place) => (shown[place] === MISSING ? MISSING : type));
         expect(shown, PLAYERS[player]).toEqual(truth);
       }
       return all;
@@ -96,8 +101,11 @@ test("through crashes, a burst, an outage and a kill, each step is shown or coun
     );
   await agrees();
 
-  for (const route of ["ewewew", "ewrwfbe", "efwbw"]) await play(route);
-  const rallies = (await agrees()).filter(({ type, event }) => type === "@xstate.event" && event.type.startsWith("ball"));
+  // Each rally is shown before the next begins, because no sender links the two.
+  for (const route of ["ewewew", "ewrwfbe", "efwbw"]) await play(route).then(agrees);
+  const rallies = (await agrees()).filter(
+    ({ type, event }) => type === "@xstate.event" && event.type.startsWith("ball"),
+  );
   const order = rallies.map(({ event }) => event.type);
   expect(order).toEqual(order.toSorted());
   expect(order).toHaveLength(18);
@@ -106,7 +114,6 @@ test("through crashes, a burst, an outage and a kill, each step is shown or coun
     await expect(east.send({ type })).rejects.toMatchObject({ code: "MACHINE_CRASHED" });
     await play("ew");
   }
-  const fans = liveActors(club).of(liveKind("fan", playerMachine("f", file)));
   await expect(fans.send("1", { type: "foul.3" })).rejects.toThrow("foul.3");
   await play("ef");
   await agrees();
@@ -126,12 +133,15 @@ test("through crashes, a burst, an outage and a kill, each step is shown or coun
   west.kill("SIGKILL");
   await once(west, "exit");
   await startWest();
+  await agrees();
   await play("ewrwfbe");
   const all = await agrees();
 
   const types = (player: Player) => all.flatMap((each) => (each.sessionId === PLAYERS[player] ? each.event?.type : []));
   expect(types("w")).toContain("(steps may be missing)");
-  expect(ALL.filter((player) => shownSteps(all, player).includes(MISSING))).toEqual(expect.arrayContaining(["e", "f", "b"]));
+  expect(ALL.filter((player) => shownSteps(all, player).includes(MISSING))).toEqual(
+    expect.arrayContaining(["e", "f", "b"]),
+  );
   expect(ALL.map((player) => statusesOf(all, player).at(-1))).toEqual(ALL.map(() => "active"));
   const crashes = ALL.flatMap((player) => statusesOf(all, player).flatMap((text) => /foul\.\d/.exec(text)?.[0] ?? []));
   expect(crashes).toEqual(["foul.1", "foul.2", "foul.3"]);

@@ -35,7 +35,15 @@ function gets(page: Page, wanted: object): Promise<readonly InspectionEvent[]> {
 const like = (fields: object): unknown => expect.objectContaining(fields);
 
 function startInspect(...args: readonly string[]): ReturnType<typeof startInspectCommand> {
-  return startInspectCommand(["--tree", "shop", "--servers", stage.server.url, "--inspector-url", receiver.url, ...args]);
+  return startInspectCommand([
+    "--tree",
+    "shop",
+    "--servers",
+    stage.server.url,
+    "--inspector-url",
+    receiver.url,
+    ...args,
+  ]);
 }
 
 test("the command shows the nodes of another process, their messages and a restart, also to a late browser", async () => {

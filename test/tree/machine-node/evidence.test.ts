@@ -220,7 +220,10 @@ describe("a crash's evidence", () => {
   it("gives the inspector each crash between two rounds once", async () => {
     const { observer, jam, running } = await withTill();
     const machines = new NodeMachines(observer.source, false);
-    const round = async () => (await machines.read(["shop.till"])).flatMap((news) => ("steps" in news ? news.steps.map(({ snapshot }) => snapshot.status) : []));
+    const round = async () =>
+      (await machines.read(["shop.till"])).flatMap((news) =>
+        "steps" in news ? news.steps.map(({ snapshot }) => snapshot.status) : [],
+      );
     await round();
     for (const crashes of [2, 1]) {
       for (let count = 0; count < crashes; count++) await jam().then(() => running());

@@ -22,7 +22,7 @@ export interface ClockEstimate {
 
 const CLOCKS_MAX = 100;
 /** A larger error would hold up steps, and let a sender reorder steps that are far apart. */
-const ERROR_MAX_MS = 50;
+const ERROR_MAX_MS = 500;
 
 /** The range for a time in whole milliseconds that was stamped between two times of the inspector. */
 export function offsetRange(stampMs: number, earliestMs: number, latestMs: number): OffsetRange {

@@ -116,25 +116,35 @@ export class StepReader {
   /** An inner machine is one actor through all its runs. One that is no longer listed has ended if its node has. */
   #innerNews({ boot, inner = [], absence }: MachineDetail, offset: OffsetRange): MachineNews[] {
     const known = boot === this.#position?.boot ? this.#inner : [];
+    const cutShort = this.#inner.filter(
+      (each) =>
+        each.current.status === "active" && !(known.includes(each) && inner.some(({ run }) => run === each.run)),
+    );
     const readings = inner.flatMap((machine) => {
+      const runs = inner.filter(({ id }) => id === machine.id);
       const after = known.find(({ run }) => run === machine.run)?.current.number ?? 0;
-      return machine.current.number > after || inner.findLast(({ id }) => id === machine.id) === machine
-        ? [this.#innerReading(machine, after, inner, offset)]
-        : [];
+      if (machine.current.number <= after && machine !== runs.at(-1)) return [];
+      const isOpen = machine === runs[0] && cutShort.some(({ id }) => id === machine.id);
+      return [this.#innerReading(machine, { after, isOpen }, inner, offset)];
     });
     const lost = absence === undefined ? known.filter(({ id }) => !inner.some((each) => each.id === id)) : [];
     return [...readings, ...lost.map(({ id }) => ({ id: this.#idOf(id), problem: "it is no longer recorded" }))];
   }
 
+  /** `isOpen` says that the run before this one has ended unseen. */
   #innerReading(
     { id, chart, current, steps }: InnerMachine,
-    after: number,
+    { after, isOpen }: { readonly after: number; readonly isOpen: boolean },
     all: readonly InnerMachine[],
     offset: OffsetRange,
   ): MachineReading {
     const ancestors = all.map((each) => each.id).filter((each) => id.startsWith(`${each}/`));
+    // A first step without a type stands for all that the machine did before it was recorded.
     const told = steps.map((step, place) =>
-      this.#stepOf(step, { count: step.number - (steps[place - 1]?.number ?? after) - 1, isOpen: false }),
+      this.#stepOf(step, {
+        count: step.number - (steps[place - 1]?.number ?? after) - 1,
+        isOpen: place === 0 && (isOpen || step.type === ""),
+      }),
     );
     const gapAfter = { count: current.number - (steps.at(-1)?.number ?? after), isOpen: false };
     return {
