@@ -52,7 +52,7 @@ async function stage() {
     await Promise.all([nats.stop(), rm(folder, { recursive: true })]);
   });
   const startWest = async (): Promise<ChildProcess> => {
-    const child = fork(join(inject("programs"), "test/operations/dashboard/club-west.js"), [nats.url, file]);
+    const child = fork(join(inject("programs"), "test/operations/dashboard/west-process.js"), [nats.url, file]);
     onTestFinished(() => void child.kill("SIGKILL"));
     await once(child, "message");
     return child;
