@@ -4,8 +4,8 @@
  */
 import { propertyOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { machineHostsOfSystems } from "../../tree/node/machine/sending.js";
-import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/unknown-events.js";
+import { machineHostsOfSystems } from "../../tree/node/machine/events/sending.js";
+import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/events/unknown-events.js";
 import { isMachine } from "../../tree/statechart/describe.js";
 import { hostOf } from "../../tree/statechart/host.js";
 import { type DeclaredKind, kindWithConfig } from "../kind/declared-kinds.js";

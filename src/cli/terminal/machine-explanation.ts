@@ -3,7 +3,7 @@ import { CommandError, type CommandErrorDetails } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import type { Read } from "../../operations/observe/model.js";
 import { findAlias } from "../../operations/observe/singleton-alias.js";
-import { MACHINE_DETAIL } from "../../tree/node/machine/operations.js";
+import { MACHINE_DETAIL } from "../../tree/node/machine/views/operations.js";
 import { atNodeOrAlias } from "./aliases.js";
 import { read } from "./list-page.js";
 import { machineLines } from "./machine-text.js";

@@ -59,12 +59,12 @@ export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
     replace: "entry, callback), delayMs / 2)",
   }),
   known("waiting-events-reversed", "a machine's latest event leaves first", ["machines", "events out of order"], {
-    file: "src/tree/node/machine/event-queue.ts",
+    file: "src/tree/node/machine/events/event-queue.ts",
     find: "this.#events.push(",
     replace: "this.#events.unshift(",
   }),
   known("waiting-events-doubled", "a machine's event is sent twice", ["machines", "repeated events to the parent"], {
-    file: "src/tree/node/machine/event-queue.ts",
+    file: "src/tree/node/machine/events/event-queue.ts",
     find: "this.#events.push(queued)",
     replace: "this.#events.push(queued, queued)",
   }),
@@ -79,7 +79,7 @@ export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
     },
   ),
   known("events-reach-200-children", "a step's events reach only 200 targets", ["lists", "lost events to kept jobs"], {
-    file: "src/tree/node/machine/outbox.ts",
+    file: "src/tree/node/machine/events/outbox.ts",
     find: "this.#unsent.splice(0)",
     replace: "this.#unsent.splice(0).slice(0, 200)",
   }),

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { areEqual } from "../../../src/tree/node/machine/equal-args.js";
+import { areEqual } from "../../../src/tree/node/machine/listed/equal-args.js";
 
 class Settings {
   constructor(readonly query: URLSearchParams) {}

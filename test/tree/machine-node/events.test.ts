@@ -4,7 +4,7 @@ import { type AnyEventObject, cancel, createActor, createMachine, enqueueActions
 import { z } from "zod";
 import { machineAt, type Node, nodeDocument, pool, sendToNode } from "../../../src/index.js";
 import { MACHINE_SEND } from "../../../src/tree/protocol/machine-events.js";
-import { machineContract } from "../../../src/tree/node/machine/operations.js";
+import { machineContract } from "../../../src/tree/node/machine/views/operations.js";
 import { listener, numbered, puppet, stage } from "./stage.js";
 
 /** `hq` runs a puppet, and its child `site` in another process listens. */

@@ -7,7 +7,7 @@ import { createNode, machineAt, memoryTransport, sendToNode } from "../../../src
 import { completed, type Outcome, uncompleted } from "../../../src/tree/calls/call.js";
 import { callIdOf } from "../../../src/tree/calls/call-ids.js";
 import { KnownCalls } from "../../../src/tree/calls/known-calls.js";
-import { RecentSteps } from "../../../src/tree/node/machine/recent-steps.js";
+import { RecentSteps } from "../../../src/tree/node/machine/views/recent-steps.js";
 import { MACHINE_SEND } from "../../../src/tree/protocol/machine-events.js";
 import { stage } from "./stage.js";
 

@@ -16,7 +16,7 @@ import {
   type NodeStateEvent,
   type StartContext,
 } from "../../../src/index.js";
-import { FOLLOW_MACHINE, type StepCursor } from "../../../src/tree/node/machine/operations.js";
+import { FOLLOW_MACHINE, type StepCursor } from "../../../src/tree/node/machine/views/operations.js";
 import { SimulatedClock } from "../../../src/testing/index.js";
 import { eventually } from "../../support/eventually.js";
 

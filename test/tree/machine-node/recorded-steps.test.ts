@@ -12,8 +12,8 @@ import {
   stopChild,
 } from "xstate";
 import { machineAt, type Node, pool, sendToNode } from "../../../src/index.js";
-import { INNER_KEPT_MS } from "../../../src/tree/node/machine/inner-machines.js";
-import { MACHINE_DETAIL, type MachineDetail } from "../../../src/tree/node/machine/operations.js";
+import { INNER_KEPT_MS } from "../../../src/tree/node/machine/views/inner-machines.js";
+import { MACHINE_DETAIL, type MachineDetail } from "../../../src/tree/node/machine/views/operations.js";
 import { INNER_MACHINES_MAX, INNER_STEPS_MAX } from "../../../src/tree/statechart/inner-recorder.js";
 import type { StepRecord } from "../../../src/tree/statechart/step-record.js";
 import { Fleet } from "../../app/singleton-fleet.js";

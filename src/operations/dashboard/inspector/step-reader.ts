@@ -5,7 +5,7 @@
 import { textOf } from "../../../base/mishaps.js";
 import type { Clock } from "../../../base/time/clock.js";
 import { type CrashedRun, crashingStepOf, RUNS_MAX } from "../../../tree/crash/evidence.js";
-import type { DetailQuestion, MachineDetail, StepCursor } from "../../../tree/node/machine/operations.js";
+import type { DetailQuestion, MachineDetail, StepCursor } from "../../../tree/node/machine/views/operations.js";
 import type { InnerMachine, StepRecord } from "../../../tree/statechart/step-record.js";
 import { crashedRunsOf } from "../../observe/crashes.js";
 import { disclose, type PayloadPolicy } from "../../observe/payloads.js";

@@ -4,7 +4,7 @@ import { type Address, addressOf } from "../../../actors/live/messages.js";
 import { describeCrashedLive, describeLive } from "../../../actors/live/queries.js";
 import type { StepDetail } from "../../../actors/shard/views.js";
 import { textOf } from "../../../base/mishaps.js";
-import type { DetailQuestion, MachineDetail } from "../../../tree/node/machine/operations.js";
+import type { DetailQuestion, MachineDetail } from "../../../tree/node/machine/views/operations.js";
 import { isText } from "../../../tree/protocol/fields.js";
 import type { MachineChart } from "../../../tree/statechart/describe.js";
 import type { StepRecord } from "../../../tree/statechart/step-record.js";

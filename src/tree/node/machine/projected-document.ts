@@ -13,7 +13,7 @@ import { copyIfSmall } from "../../protocol/payload-copy.js";
 import { encodeKept } from "../../protocol/payload.js";
 import type { EncodedDocument } from "../routing/child-documents.js";
 import type { NodeRuntime } from "../runtime.js";
-import { isPlain } from "./equal-args.js";
+import { isPlain } from "./listed/equal-args.js";
 import { synchronous } from "./synchronous-result.js";
 
 /** The children share this size for their copies, as `copyIfSmall` estimates it. */

@@ -6,8 +6,8 @@ function known(name: string, bug: string, edit: Edit): Mutation {
   return { name, bug, edits: [edit], withinSeeds: DEFAULT_RUNS };
 }
 
-const LISTED_CALLS = "src/tree/node/machine/listed-calls.ts";
-const LISTED_CHILDREN = "src/tree/node/machine/listed-children.ts";
+const LISTED_CALLS = "src/tree/node/machine/listed/listed-calls.ts";
+const LISTED_CHILDREN = "src/tree/node/machine/listed/listed-children.ts";
 
 export const LISTED_MUTATIONS: readonly Mutation[] = [
   known("declared-in-slices", "only fifty new entries become children at once", {
@@ -22,7 +22,7 @@ export const LISTED_MUTATIONS: readonly Mutation[] = [
     replace: "result = resultOf() ?? [];",
   }),
   known("params-unread", "URLSearchParams are equal whatever they hold", {
-    file: "src/tree/node/machine/equal-args.ts",
+    file: "src/tree/node/machine/listed/equal-args.ts",
     find: 'tag === "Headers" || tag === "URLSearchParams"',
     replace: 'tag === "Headers"',
   }),

@@ -1,11 +1,11 @@
 /** What a parent answers when a caller asks for the machine of a child that is not there. */
-import { sendableText } from "../../protocol/fields.js";
-import { decodePayload, encodeKept } from "../../protocol/payload.js";
-import type { MachineView } from "../../statechart/view.js";
-import type { StartableNode } from "../../supervision/in-process.js";
-import type { ChildLink } from "../children/child-link.js";
-import { coreOf } from "../core/endpoint-core.js";
-import type { OperatedNode } from "../operating/operated-node.js";
+import { sendableText } from "../../../protocol/fields.js";
+import { decodePayload, encodeKept } from "../../../protocol/payload.js";
+import type { MachineView } from "../../../statechart/view.js";
+import type { StartableNode } from "../../../supervision/in-process.js";
+import type { ChildLink } from "../../children/child-link.js";
+import { coreOf } from "../../core/endpoint-core.js";
+import type { OperatedNode } from "../../operating/operated-node.js";
 import { historyOf } from "./history.js";
 import type { FollowAnswer } from "./operations.js";
 

@@ -1,11 +1,11 @@
 /** Delivers the `sendToNode` events of all live and durable actors of a node. The node is their caller. */
 import type { AnyEventObject } from "xstate";
-import { rootOf } from "../../protocol/path.js";
-import { addService } from "../core/services.js";
-import { untilTrue } from "../ending/shutdown.js";
-import type { Endpoint } from "../node.js";
-import { runtimeOf } from "../runtime-of.js";
-import { machineHostOf } from "./host.js";
+import { rootOf } from "../../../protocol/path.js";
+import { addService } from "../../core/services.js";
+import { untilTrue } from "../../ending/shutdown.js";
+import type { Endpoint } from "../../node.js";
+import { runtimeOf } from "../../runtime-of.js";
+import { machineHostOf } from "../host.js";
 import { Outbox } from "./outbox.js";
 
 const senders = new WeakMap<Endpoint, ActorsOutbox>();

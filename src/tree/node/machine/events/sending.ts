@@ -1,11 +1,11 @@
 /** What `sendToNode` and `sendToActor` share. It imports no code of a node, which `fractal-tree/actors` would then load. */
 import type { AnyActorRef, AnyEventObject } from "xstate";
-import { WrongStateError } from "../../../base/errors.js";
-import { gateOf, hostOf } from "../../statechart/host.js";
-import { portOf } from "../../statechart/port.js";
-import type { Node } from "../node.js";
+import { WrongStateError } from "../../../../base/errors.js";
+import { gateOf, hostOf } from "../../../statechart/host.js";
+import { portOf } from "../../../statechart/port.js";
+import type { Node } from "../../node.js";
 import { copyOfEvent } from "./event-copy.js";
-import type { MachineProbe } from "./machine-probes.js";
+import type { MachineProbe } from "../machine-probes.js";
 
 /** The part of a `MachineHost` that takes its machine's events for others. */
 interface SendingHost {

@@ -2,8 +2,8 @@
  * Reports the events that a node's machines could not deliver, in the log and as incidents: the first at once, and later
  * ones together, once a minute.
  */
-import { propertyOf, textOf } from "../../../base/mishaps.js";
-import type { OperatedNode } from "../operating/operated-node.js";
+import { propertyOf, textOf } from "../../../../base/mishaps.js";
+import type { OperatedNode } from "../../operating/operated-node.js";
 
 const INTERVAL_MS = 60_000;
 

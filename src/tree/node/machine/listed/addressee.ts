@@ -3,12 +3,12 @@
  * or one that is listed again, has the same path but another addressee. Events and calls keep their addressee, so that
  * they never reach a successor.
  */
-import type { OutgoingCall } from "../../calls/call-entry.js";
-import { noChild, type Outcome, refused } from "../../calls/call.js";
-import type { ChildLink } from "../children/child-link.js";
-import type { NodeCore } from "../core/core.js";
-import type { NodeRuntime } from "../runtime.js";
-import type { ListedChild } from "./options.js";
+import type { OutgoingCall } from "../../../calls/call-entry.js";
+import { noChild, type Outcome, refused } from "../../../calls/call.js";
+import type { ChildLink } from "../../children/child-link.js";
+import type { NodeCore } from "../../core/core.js";
+import type { NodeRuntime } from "../../runtime.js";
+import type { ListedChild } from "../options.js";
 
 /**
  * - `next`: it is declared at the end of this event-loop iteration, or once its predecessor has gone.

@@ -1,12 +1,12 @@
 /** Answers a question that has `withCrash` from the kept evidence. Any other question gets what it got from 0.11.0. */
-import { propertyOf } from "../../../base/mishaps.js";
-import type { OutgoingCall } from "../../calls/call-entry.js";
-import { decodeEvidence, evidenceOfAbsent, keptEvidence, type KeptEvidence } from "../../crash/evidence-store.js";
-import { type CrashedRun, crashingStepOf, type Evidence } from "../../crash/evidence.js";
-import { sendableText } from "../../protocol/fields.js";
-import { decodeOrNull, encodePayload } from "../../protocol/payload.js";
-import type { NodeCore } from "../core/core.js";
-import { fittingLast } from "../operating/fitting.js";
+import { propertyOf } from "../../../../base/mishaps.js";
+import type { OutgoingCall } from "../../../calls/call-entry.js";
+import { decodeEvidence, evidenceOfAbsent, keptEvidence, type KeptEvidence } from "../../../crash/evidence-store.js";
+import { type CrashedRun, crashingStepOf, type Evidence } from "../../../crash/evidence.js";
+import { sendableText } from "../../../protocol/fields.js";
+import { decodeOrNull, encodePayload } from "../../../protocol/payload.js";
+import type { NodeCore } from "../../core/core.js";
+import { fittingLast } from "../../operating/fitting.js";
 import { isEvidenceOf } from "./crash-reports.js";
 import { type Absence, type DetailQuestion, MACHINE_DETAIL, type MachineDetail } from "./operations.js";
 

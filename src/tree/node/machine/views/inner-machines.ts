@@ -5,16 +5,16 @@
  * An owner calls `answerInner` for such a question, and `followRestart` between creating a `PlainActor` and starting it.
  * It adds `innerSourceOf` to the records of its own steps.
  */
-import { propertyOf } from "../../../base/mishaps.js";
-import { encodePayload } from "../../protocol/payload.js";
-import { describeMachine } from "../../statechart/describe.js";
-import { InnerRecorder, type InnerRun, type InnerStep } from "../../statechart/inner-recorder.js";
-import type { PlainActor } from "../../statechart/plain-actor.js";
-import { recordedRefusal } from "../../statechart/refusing-guards.js";
-import { revealedData, revealedFields } from "../../statechart/revealed-data.js";
-import type { InnerMachine, StepRecord } from "../../statechart/step-record.js";
-import type { NodeCore } from "../core/core.js";
-import { fitting, fittingLast } from "../operating/fitting.js";
+import { propertyOf } from "../../../../base/mishaps.js";
+import { encodePayload } from "../../../protocol/payload.js";
+import { describeMachine } from "../../../statechart/describe.js";
+import { InnerRecorder, type InnerRun, type InnerStep } from "../../../statechart/inner-recorder.js";
+import type { PlainActor } from "../../../statechart/plain-actor.js";
+import { recordedRefusal } from "../../../statechart/refusing-guards.js";
+import { revealedData, revealedFields } from "../../../statechart/revealed-data.js";
+import type { InnerMachine, StepRecord } from "../../../statechart/step-record.js";
+import type { NodeCore } from "../../core/core.js";
+import { fitting, fittingLast } from "../../operating/fitting.js";
 import type { MachineDetail } from "./operations.js";
 
 /** How long a recording goes on without a question, and how long an ended machine stays in it, in milliseconds. */

@@ -11,14 +11,14 @@
  * LCH5. Until a child starts, a new copy of a function in its `args` makes no new addressee. Otherwise an inline
  *       callback would drop all events of a burst but the last. The child starts with the latest copy.
  */
-import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
-import { textOf } from "../../../base/mishaps.js";
-import { untilTrue } from "../ending/shutdown.js";
-import type { NodeRuntime } from "../runtime.js";
+import type { SupervisionDecision } from "../../../../../machines/supervision/supervision.js";
+import { textOf } from "../../../../base/mishaps.js";
+import { untilTrue } from "../../ending/shutdown.js";
+import type { NodeRuntime } from "../../runtime.js";
 import { Addressee, moveCalls } from "./addressee.js";
 import { areEqual, isEntryCopy } from "./equal-args.js";
 import { changedIds, EntryFinder, readEntries } from "./list-entries.js";
-import type { ListedChild } from "./options.js";
+import type { ListedChild } from "../options.js";
 import { UnstableArgs } from "./unstable-args.js";
 
 const LAST_EVENTS_MS = 1_000;

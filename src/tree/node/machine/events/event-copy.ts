@@ -1,9 +1,9 @@
 /** Copies an event as it is sent, so that later changes of the sender's object do not reach the receiver. */
 import type { AnyEventObject } from "xstate";
-import { copyIfSmall } from "../../protocol/payload-copy.js";
-import { decodePayload, encodeKept } from "../../protocol/payload.js";
-import { withPlainErrors } from "../../statechart/plain-context.js";
-import type { NodeCore } from "../core/core.js";
+import { copyIfSmall } from "../../../protocol/payload-copy.js";
+import { decodePayload, encodeKept } from "../../../protocol/payload.js";
+import { withPlainErrors } from "../../../statechart/plain-context.js";
+import type { NodeCore } from "../../core/core.js";
 
 /** An event of plain JSON up to this size is copied without being encoded, and counts as this size. */
 const SMALL_EVENT_BYTES = 512;

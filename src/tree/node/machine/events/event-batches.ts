@@ -5,7 +5,7 @@
  *       the sender's end.
  * EBA2. A schema may never answer. So a child's batch ends if its call is given up while an event is validated.
  */
-import { onAbort } from "../../../base/shared-listeners.js";
+import { onAbort } from "../../../../base/shared-listeners.js";
 
 export class EventBatches {
   /** The last batch of each sender. */

@@ -1,10 +1,10 @@
 /** Reads the entries that `machineOptions.children` returns. */
-import { InvalidOptionError } from "../../../base/errors.js";
-import { record } from "../../../base/option-checks.js";
-import { assertToken } from "../../protocol/path.js";
-import { assertDynamicChild } from "../options/child-options.js";
+import { InvalidOptionError } from "../../../../base/errors.js";
+import { record } from "../../../../base/option-checks.js";
+import { assertToken } from "../../../protocol/path.js";
+import { assertDynamicChild } from "../../options/child-options.js";
 import { areEqual } from "./equal-args.js";
-import type { ListedChild } from "./options.js";
+import type { ListedChild } from "../options.js";
 
 /** An index costs about as much as this many searches. */
 const SEARCHES_MAX = 16;

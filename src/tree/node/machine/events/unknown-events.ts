@@ -6,10 +6,10 @@
  * UEV2. The nodes of one transport log a type once for all machines with the same id and events, within a bound.
  */
 import type { AnyStateMachine } from "xstate";
-import { shortened } from "../../../base/mishaps.js";
-import { describeMachine, hasTransitionFor } from "../../statechart/describe.js";
-import { judgeUnknownEvent } from "../../statechart/misspelt-events.js";
-import type { NodeCore } from "../core/core.js";
+import { shortened } from "../../../../base/mishaps.js";
+import { describeMachine, hasTransitionFor } from "../../../statechart/describe.js";
+import { judgeUnknownEvent } from "../../../statechart/misspelt-events.js";
+import type { NodeCore } from "../../core/core.js";
 
 /** For each level, so that types with an id in them cannot hide a misspelling. */
 const LOGGED_MAX = 100;

@@ -8,14 +8,14 @@
  *       the stop waits for the calls.
  * LCA3. While the list is not known, no id is unknown. Idempotent calls wait for the list in one link.
  */
-import type { OutgoingCall } from "../../calls/call-entry.js";
-import { type CallSink, refused } from "../../calls/call.js";
-import { CLIENTS_ID } from "../../protocol/client-path.js";
-import { ONE_WAY } from "../../protocol/machine-events.js";
-import { splitTarget } from "../../protocol/path.js";
-import { ChildLink } from "../children/child-link.js";
-import type { ListedCallGate } from "../core/child-listing.js";
-import type { NodeRuntime } from "../runtime.js";
+import type { OutgoingCall } from "../../../calls/call-entry.js";
+import { type CallSink, refused } from "../../../calls/call.js";
+import { CLIENTS_ID } from "../../../protocol/client-path.js";
+import { ONE_WAY } from "../../../protocol/machine-events.js";
+import { splitTarget } from "../../../protocol/path.js";
+import { ChildLink } from "../../children/child-link.js";
+import type { ListedCallGate } from "../../core/child-listing.js";
+import type { NodeRuntime } from "../../runtime.js";
 import { type Addressee, rejectionOf, Waiters } from "./addressee.js";
 import type { ListedChildren } from "./listed-children.js";
 

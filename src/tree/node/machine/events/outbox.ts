@@ -13,11 +13,11 @@
  *       An event whose id was not listed at its step gets its addressee from the first list that is known afterwards.
  */
 import type { AnyEventObject } from "xstate";
-import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
-import { runDetached } from "../../../base/async-context.js";
-import { WrongStateError } from "../../../base/errors.js";
-import { codeOf, propertyOf, textOf } from "../../../base/mishaps.js";
-import { userCodeObserver } from "../../../base/user-code-observer.js";
+import { exponentialDelayMs } from "../../../../../machines/state/exponential-delay.js";
+import { runDetached } from "../../../../base/async-context.js";
+import { WrongStateError } from "../../../../base/errors.js";
+import { codeOf, propertyOf, textOf } from "../../../../base/mishaps.js";
+import { userCodeObserver } from "../../../../base/user-code-observer.js";
 import {
   MACHINE_SEND,
   ONE_WAY,
@@ -25,18 +25,18 @@ import {
   PARENT_TARGET,
   RESTARTS,
   SENDERS,
-} from "../../protocol/machine-events.js";
-import { assertPath, parentPath, pathBelow, rootOf } from "../../protocol/path.js";
-import { fittingClaim } from "../../statechart/sender-claims.js";
-import { eventProblem } from "../../statechart/view.js";
-import type { NodeCore } from "../core/core.js";
-import type { NodeRuntime } from "../runtime.js";
-import type { Waiters } from "./addressee.js";
+} from "../../../protocol/machine-events.js";
+import { assertPath, parentPath, pathBelow, rootOf } from "../../../protocol/path.js";
+import { fittingClaim } from "../../../statechart/sender-claims.js";
+import { eventProblem } from "../../../statechart/view.js";
+import type { NodeCore } from "../../core/core.js";
+import type { NodeRuntime } from "../../runtime.js";
+import type { Waiters } from "../listed/addressee.js";
 import { DroppedEvents } from "./dropped-events.js";
 import { measuredCopyOf } from "./event-copy.js";
 import { EventQueue, type QueuedEvent } from "./event-queue.js";
-import type { EventCall, MachineProbe } from "./machine-probes.js";
-import type { Projections } from "./projections.js";
+import type { EventCall, MachineProbe } from "../machine-probes.js";
+import type { Projections } from "../projections.js";
 
 const BATCH_BYTES_MAX = 131_072;
 /** A call gets at least this share of `commandTimeoutMs` (MOB6). */

@@ -5,9 +5,9 @@
  * A machine may also replace a child often on purpose, with a counter for example. So frequent replacements only start a
  * search for a cause, and there is no warning without one. The warning names a field, but never a value.
  */
-import type { NodeCore } from "../core/core.js";
+import type { NodeCore } from "../../core/core.js";
 import { differences } from "./equal-args.js";
-import type { ListedChild } from "./options.js";
+import type { ListedChild } from "../options.js";
 
 const REPLACEMENTS_MAX = 10;
 const PERIOD_MS = 60_000;

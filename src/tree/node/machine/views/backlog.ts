@@ -1,6 +1,6 @@
 /** The changes that have left a machine's history while a watcher has yet to fetch them, as after a burst of events. */
-import { type Linked, LinkedList } from "../../../../machines/state/linked-list.js";
-import type { NodeCore } from "../core/core.js";
+import { type Linked, LinkedList } from "../../../../../machines/state/linked-list.js";
+import type { NodeCore } from "../../core/core.js";
 
 /** Beyond this, the oldest changes are dropped. */
 const BYTES_MAX = 134_217_728;

@@ -3,10 +3,10 @@
  * its state with the step before it, and has the event's data only if operators may see that.
  */
 import type { AnyEventObject, StateValue } from "xstate";
-import type { PlainStep } from "../../statechart/plain-actor.js";
-import { sharedMarks, type StepMarks } from "../../statechart/step-marks.js";
-import { listedEventOf } from "../../statechart/crash-cause.js";
-import type { MachineView } from "../../statechart/view.js";
+import type { PlainStep } from "../../../statechart/plain-actor.js";
+import { sharedMarks, type StepMarks } from "../../../statechart/step-marks.js";
+import { listedEventOf } from "../../../statechart/crash-cause.js";
+import type { MachineView } from "../../../statechart/view.js";
 
 export interface Step extends PlainStep {
   readonly number: number;

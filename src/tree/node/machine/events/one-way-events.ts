@@ -1,11 +1,11 @@
 /** The receiving side of `sendToNode` and `sendParent`: gives a machine the events of one call, one after the other. */
-import { textOf } from "../../../base/mishaps.js";
-import type { Clock } from "../../../base/time/clock.js";
-import { mustPause, yielded } from "../../../base/time/yielding.js";
-import { type OneWayAnswer, SENDERS } from "../../protocol/machine-events.js";
-import type { Meta } from "../../protocol/messages.js";
-import { claimedActor } from "../../statechart/sender-claims.js";
-import { type Sender, senderOf } from "../../statechart/step-marks.js";
+import { textOf } from "../../../../base/mishaps.js";
+import type { Clock } from "../../../../base/time/clock.js";
+import { mustPause, yielded } from "../../../../base/time/yielding.js";
+import { type OneWayAnswer, SENDERS } from "../../../protocol/machine-events.js";
+import type { Meta } from "../../../protocol/messages.js";
+import { claimedActor } from "../../../statechart/sender-claims.js";
+import { type Sender, senderOf } from "../../../statechart/step-marks.js";
 
 const REASON_LENGTH_MAX = 200;
 /** No sender puts more into one call. */

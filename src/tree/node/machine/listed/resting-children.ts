@@ -2,9 +2,9 @@
  * Remembers which listed children keep crashing. Such a child _rests_: its supervisor waits for a cooldown instead of
  * failing, so nothing else would draw attention to it. It counts until it has run for `stableMs`, or is gone.
  */
-import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
-import type { NodeCore } from "../core/core.js";
-import { setTroubleTimer } from "../heartbeat/trouble-timer.js";
+import type { SupervisionDecision } from "../../../../../machines/supervision/supervision.js";
+import type { NodeCore } from "../../core/core.js";
+import { setTroubleTimer } from "../../heartbeat/trouble-timer.js";
 
 interface RestingChild {
   readonly reason: string;

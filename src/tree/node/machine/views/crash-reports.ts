@@ -1,21 +1,21 @@
 /** Records a crash by its node's options: `revealPayloads` makes a report, and only `logCrashReports` logs it. */
-import { ClearedJson } from "../../../base/logging/safe-fields.js";
-import { shortened } from "../../../base/mishaps.js";
-import { redactSecrets } from "../../../base/secrets.js";
-import { crashText } from "../../crash/crash-text.js";
-import { decodeEvidence, keepEvidence, keptEvidence } from "../../crash/evidence-store.js";
-import { type CrashedRun, type Evidence, RUN_STEPS_MAX, RUNS_MAX } from "../../crash/evidence.js";
-import { type Crash, makeReport } from "../../crash/make-report.js";
-import { isSafeToCopy } from "../../crash/safe-to-copy.js";
-import { sendableText } from "../../protocol/fields.js";
-import { ACTION_FAILED, type CrashCause } from "../../statechart/crash-cause.js";
-import type { MachineChart } from "../../statechart/describe.js";
-import { revealedData, revealedFields } from "../../statechart/revealed-data.js";
-import { recordedMarks } from "../../statechart/step-marks.js";
-import { recordedType, type StepRecord } from "../../statechart/step-record.js";
-import { activeStates, innermostStates } from "../../statechart/view.js";
-import type { NodeCore } from "../core/core.js";
-import { fittingLast } from "../operating/fitting.js";
+import { ClearedJson } from "../../../../base/logging/safe-fields.js";
+import { shortened } from "../../../../base/mishaps.js";
+import { redactSecrets } from "../../../../base/secrets.js";
+import { crashText } from "../../../crash/crash-text.js";
+import { decodeEvidence, keepEvidence, keptEvidence } from "../../../crash/evidence-store.js";
+import { type CrashedRun, type Evidence, RUN_STEPS_MAX, RUNS_MAX } from "../../../crash/evidence.js";
+import { type Crash, makeReport } from "../../../crash/make-report.js";
+import { isSafeToCopy } from "../../../crash/safe-to-copy.js";
+import { sendableText } from "../../../protocol/fields.js";
+import { ACTION_FAILED, type CrashCause } from "../../../statechart/crash-cause.js";
+import type { MachineChart } from "../../../statechart/describe.js";
+import { revealedData, revealedFields } from "../../../statechart/revealed-data.js";
+import { recordedMarks } from "../../../statechart/step-marks.js";
+import { recordedType, type StepRecord } from "../../../statechart/step-record.js";
+import { activeStates, innermostStates } from "../../../statechart/view.js";
+import type { NodeCore } from "../../core/core.js";
+import { fittingLast } from "../../operating/fitting.js";
 
 export interface RecordedCrash extends Omit<Crash, "sender"> {
   readonly chart: MachineChart;

@@ -5,27 +5,27 @@
  * MHI1. A watcher gets every change in order, unless it stops asking or falls behind by more than the backlog holds.
  * MHI2. Operators get contexts and event data only from a node with `revealPayloads`.
  */
-import { whenAborted } from "../../../base/async/abort.js";
-import { InvalidOptionError, type MachineErrorCode, PayloadTooLargeError } from "../../../base/errors.js";
-import { LinkedMap } from "../../../base/linked-map.js";
-import { textOf } from "../../../base/mishaps.js";
-import { delayOrNone, list, record } from "../../../base/option-checks.js";
-import { EARLIER_STEPS_MAX } from "../../crash/crash-report.js";
-import { sendableText } from "../../protocol/fields.js";
-import { copyIfSmall } from "../../protocol/payload-copy.js";
-import { encodePayload } from "../../protocol/payload.js";
-import type { CrashCause } from "../../statechart/crash-cause.js";
-import { describeMachine } from "../../statechart/describe.js";
-import type { PlainActor, PlainStep } from "../../statechart/plain-actor.js";
-import { asPlainData } from "../../statechart/plain-context.js";
-import { recordedRefusal } from "../../statechart/refusing-guards.js";
-import { revealedData, revealedFields } from "../../statechart/revealed-data.js";
-import { recordedMarks } from "../../statechart/step-marks.js";
-import { recordedType, type StepRecord } from "../../statechart/step-record.js";
-import { activeStates, type MachineView } from "../../statechart/view.js";
-import type { NodeCore } from "../core/core.js";
-import { fitting, fittingLast } from "../operating/fitting.js";
-import { HandlerError } from "../options/handler-error.js";
+import { whenAborted } from "../../../../base/async/abort.js";
+import { InvalidOptionError, type MachineErrorCode, PayloadTooLargeError } from "../../../../base/errors.js";
+import { LinkedMap } from "../../../../base/linked-map.js";
+import { textOf } from "../../../../base/mishaps.js";
+import { delayOrNone, list, record } from "../../../../base/option-checks.js";
+import { EARLIER_STEPS_MAX } from "../../../crash/crash-report.js";
+import { sendableText } from "../../../protocol/fields.js";
+import { copyIfSmall } from "../../../protocol/payload-copy.js";
+import { encodePayload } from "../../../protocol/payload.js";
+import type { CrashCause } from "../../../statechart/crash-cause.js";
+import { describeMachine } from "../../../statechart/describe.js";
+import type { PlainActor, PlainStep } from "../../../statechart/plain-actor.js";
+import { asPlainData } from "../../../statechart/plain-context.js";
+import { recordedRefusal } from "../../../statechart/refusing-guards.js";
+import { revealedData, revealedFields } from "../../../statechart/revealed-data.js";
+import { recordedMarks } from "../../../statechart/step-marks.js";
+import { recordedType, type StepRecord } from "../../../statechart/step-record.js";
+import { activeStates, type MachineView } from "../../../statechart/view.js";
+import type { NodeCore } from "../../core/core.js";
+import { fitting, fittingLast } from "../../operating/fitting.js";
+import { HandlerError } from "../../options/handler-error.js";
 import { Backlog } from "./backlog.js";
 import { withCrashes } from "./crash-answers.js";
 import {
@@ -38,7 +38,7 @@ import {
 import { IgnoredSteps } from "./ignored-steps.js";
 import { answerInner, type InnerAnswer, innerSourceOf } from "./inner-machines.js";
 import type { DetailQuestion, FollowAnswer, FollowQuestion, MachineDetail, StepCursor } from "./operations.js";
-import type { ResolvedMachine } from "./options.js";
+import type { ResolvedMachine } from "../options.js";
 import { RecentSteps, type Step } from "./recent-steps.js";
 
 /** How long a watcher may take between an answer and its next question before it counts as gone, in milliseconds. */

@@ -1,7 +1,7 @@
 /** The events that wait for one target node, oldest first. Each target has its own bounds, so an absent one blocks no other. */
 import type { AnyEventObject } from "xstate";
-import { claimBytesOf } from "../../statechart/sender-claims.js";
-import type { Addressee } from "./addressee.js";
+import { claimBytesOf } from "../../../statechart/sender-claims.js";
+import type { Addressee } from "../listed/addressee.js";
 
 const EVENTS_MAX = 10_000;
 const BYTES_MAX = 64 * 1_024 * 1_024;
