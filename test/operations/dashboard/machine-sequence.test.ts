@@ -4,7 +4,10 @@ import { createMachine } from "xstate";
 import { actorKind, actors } from "../../../src/actors.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind, sendToActor } from "../../../src/app.js";
-import { createNode, machineAt, type Node, sendToNode, type StartContext } from "../../../src/index.js";
+import { type Clock, createNode, machineAt, type Node, sendToNode, type StartContext } from "../../../src/index.js";
+import type { NodeCore } from "../../../src/tree/node/core/core.js";
+import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
+import { expectReplicas } from "../../../src/tree/node/core/expected-replicas.js";
 import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
 
@@ -60,7 +63,14 @@ const heads = () => stage.page.locator(".heads a").allTextContents();
 const arrows = () =>
   stage.page.evaluate<string[]>("[...document.querySelectorAll('li [role=img]')].map((arrow) => arrow.ariaLabel)");
 
+async function crashOven(): Promise<void> {
+  await machineAt(stage.client, OVEN).until("cold");
+  await expect(send(OVEN, "heat")).rejects.toThrow("on fire");
+}
+
 beforeAll(async () => {
+  // Otherwise the root lists no live actors for a part of its patient `deadMs`.
+  expectReplicas(coreOf(stage.node("shop")) as NodeCore, []);
   const children = Object.entries({ waiter, kitchen, oven }).map(([id, machine]) => ({ id, machine }));
   const supervision = { childIntensity: 1, cooldownMs: 600_000, backoff: { baseMs: 20 } };
   const bar = await startSupervisor("bar", { children, supervision, revealPayloads: true });
@@ -71,10 +81,8 @@ beforeAll(async () => {
   await machineAt(stage.client, WAITER).until("serving");
   await send(WAITER, "hurry");
   await send(WAITER, "charge");
-  for (const _ of [1, 2]) {
-    await machineAt(stage.client, OVEN).until("cold");
-    await expect(send(OVEN, "heat")).rejects.toThrow("on fire");
-  }
+  await crashOven();
+  await crashOven();
 });
 
 test("it draws what happened before anyone looked, each event from its sender and after its cause", async () => {
@@ -144,7 +152,7 @@ test("a machine that rests after a crash is listed and counted as crashed", asyn
   await stage.sees(/bar\.oven\s+oven\s+Error\s+the oven is on fire/, "Machine nodes");
   await stage.sees(/oven\s+\(crashed\): 1/, "Machine nodes by state");
   await stage.open(`node/${OVEN}`);
-  await stage.page.locator(".machine-chart .bad").first().waitFor();
+  await expect.poll(() => stage.page.locator(".machine-chart .bad").count()).toBe(1);
   await stage.open(`tree/${BAR}`);
   await stage.look("tree-with-crash");
 });
@@ -155,6 +163,40 @@ test("a machine that cannot be read any more is not shown as active", async () =
   await stage.sees(/Active\s+idle/);
   await stage.node("shop.shipping").terminateChild("gone");
   await stage.sees(/Unknown\s+idle.*Stale since/s);
+  expect(await stage.page.locator(".machine-chart .active").count()).toBe(0);
+});
+
+test("the nodes below one that does not answer are unknown, and so are their events", async () => {
+  let isOpen = true;
+  const node = await startSupervisor("shut", { children: [{ id: "cook", machine: kitchen }], authorize: () => isOpen });
+  await stage.open(`tree/${node.path}`);
+  await stage.sees(/cook\s+Synchronized\s+idle/);
+  isOpen = false;
+  await node.startChild({ id: "news", machine: oven });
+  await stage.sees(/cook\s+Unknown.*shut does not answer/s);
+  await stage.open(`sequence/${node.path}`);
+  await stage.sees(`The events of ${node.path}.cook are unknown`, DIAGRAM);
+  expect(await arrows()).toEqual([]);
+  await stage.checkAccessibility();
+  await stage.node("shop.shipping").terminateChild("shut");
+});
+
+test("a clock that is behind does not put an effect before its cause", async () => {
+  const real = stage.client.clock;
+  const clock: Clock = {
+    now: () => real.now(),
+    wallNow: () => real.wallNow() - 60_000,
+    setTimeout: (callback, delayMs) => real.setTimeout(callback, delayMs),
+    clearTimeout: (timer) => real.clearTimeout(timer),
+    defer: (callback) => real.defer(callback),
+  };
+  const late = await startSupervisor("late", { machine: bill, clock });
+  const machine = createMachine({ on: { ring: { actions: sendToNode(late.path, { type: "add" }) } } });
+  const bell = await startSupervisor("bell", { machine });
+  await send(bell.path, "ring");
+  await stage.open(`sequence/${bell.path}`);
+  await stage.sees(/The clock of shop.shipping.late is about [\d,]{6} ms behind/, DIAGRAM);
+  expect((await arrows()).map((label) => label.split(" ")[0])).toEqual(["(start)", "ring", "add"]);
 });
 
 test("it counts missing steps in place, and says how many machines it leaves out", async () => {
@@ -167,4 +209,6 @@ test("it counts missing steps in place, and says how many machines it leaves out
   await stage.sees("Machines left out: 18.", DIAGRAM);
   expect(await heads()).toHaveLength(12);
   await stage.look("machine-sequence-many");
+  await stage.open("sequence/shop.shipping.many.k7");
+  await stage.sees(/Machines elsewhere that were not read: \d+/, DIAGRAM);
 });
