@@ -1,54 +1,149 @@
-/** The receiving side of `sendToNode` and `sendParent`: gives a machine the events of one call, one after the other. */
+/**
+ * The receiving side of `sendToNode` and `sendParent`: gives a machine a _batch_, the events of one call, one after the other.
+ *
+ * EBA1. A batch that yields or waits for a schema may outlast its call. It is still taken to its end, before the sender's
+ *       next one and before the news of the sender's end.
+ * EBA2. A schema may never answer. So a child's batch ends if its call is given up while an event is validated.
+ */
 import { textOf } from "../../../../base/mishaps.js";
-import type { Clock } from "../../../../base/time/clock.js";
+import { onAbort } from "../../../../base/shared-listeners.js";
 import { mustPause, yielded } from "../../../../base/time/yielding.js";
-import { type OneWayAnswer, SENDERS } from "../../../protocol/machine-events.js";
+import { ONE_WAY, type OneWayAnswer, SENDERS } from "../../../protocol/machine-events.js";
 import type { Meta } from "../../../protocol/messages.js";
 import { claimedActor } from "../../../statechart/sender-claims.js";
 import { type Sender, senderOf } from "../../../statechart/step-marks.js";
+import type { HandlerContext } from "../../options/commands.js";
+import type { ChildNews } from "../child-news.js";
+import { assertArrived, assertRunning, type Receiver, takeEvent, validEventOf } from "./receiving.js";
+import { isUnknownEvent, logUnknownEvent } from "./unknown-events.js";
 
 const REASON_LENGTH_MAX = 200;
 /** No sender puts more into one call. */
 const SENDERS_LENGTH_MAX = 131_072;
 
-export interface EventReceiver {
-  readonly clock: Clock;
-  isRunning(): boolean;
-  /** Processes an event. Returns a promise only if the event is validated first. @throws why it was rejected */
-  take(event: unknown, index: number): unknown;
+export interface BatchReceiver extends Receiver {
+  readonly childNews: ChildNews | null;
+  /** The last unfinished batch of each sender (EBA1). */
+  batches: Map<string, Promise<unknown>> | null;
 }
 
+/** Usually undefined, which costs the node's memory of outcomes next to nothing. */
 type Answer = OneWayAnswer | undefined;
-type Rejection = readonly [index: number, why: string];
 
-/** Usually the answer is undefined, which costs the node's memory of outcomes next to nothing. */
-export function takeEvents(
-  receiver: EventReceiver,
-  events: readonly unknown[],
-  from = 0,
-  rejected: Rejection[] = [],
-): Answer | Promise<Answer> {
-  for (let index = from; index < events.length; index++) {
-    // An event that crashes the machine must not cost the events behind it.
-    if (!receiver.isRunning()) return { rejected, takenCount: index };
-    // Slow events must not add up to a stall, for which a supervisor would kill the process.
-    if (index > from && mustPause(receiver.clock))
-      return yielded("event").then(() => takeEvents(receiver, events, index, rejected));
-    try {
-      const taking = receiver.take(events[index], index);
-      if (!(taking instanceof Promise)) continue;
-      const taken = taking.catch((error: unknown) => rejected.push(rejectionOf(index, error)));
-      const inTurn = taken.then(() => (mustPause(receiver.clock) ? yielded("event") : undefined));
-      return inTurn.then(() => takeEvents(receiver, events, index + 1, rejected));
-    } catch (error) {
-      rejected.push(rejectionOf(index, error));
-    }
+/** @throws HandlerError MACHINE_NOT_RUNNING only if no event was processed, so that the sender may repeat them. */
+export function receiveBatch(to: BatchReceiver, input: unknown, meta: Meta, call: HandlerContext): unknown {
+  const caller = call.caller ?? "";
+  const isForAnother = meta[ONE_WAY] !== "" && meta[ONE_WAY] !== to.runtime.core.path;
+  if (isForAnother) return { isPool: true };
+  to.childNews?.sendBeforeEventOf(caller);
+  assertRunning(to);
+  const batch = new Batch(to, Array.isArray(input) ? input : [input], meta, call);
+  const answer = to.batches?.get(caller)?.then(() => batch.takeFrom(0)) ?? batch.takeFrom(0);
+  if (!(answer instanceof Promise)) return answer;
+  batch.holdBackOthers(answer);
+  return answer;
+}
+
+class Batch {
+  readonly #to: BatchReceiver;
+  readonly #events: readonly unknown[];
+  readonly #meta: Meta;
+  readonly #call: HandlerContext;
+  readonly #caller: string;
+  readonly #senderAt: (index: number) => Sender | null;
+  readonly #rejected: (readonly [index: number, why: string])[] = [];
+  #stage: "taking" | "validating" | "givenUp" = "taking";
+
+  constructor(to: BatchReceiver, events: readonly unknown[], meta: Meta, call: HandlerContext) {
+    this.#to = to;
+    this.#events = events;
+    this.#meta = meta;
+    this.#call = call;
+    this.#caller = call.caller ?? "";
+    this.#senderAt = sendersIn(meta, this.#caller);
   }
-  return rejected.length === 0 ? undefined : { rejected };
+
+  takeFrom(first: number): Answer | Promise<Answer> {
+    const { clock } = this.#to.runtime.core.options;
+    const rejected = this.#rejected;
+    for (let index = first; index < this.#events.length; index++) {
+      // An event that crashes the machine must not cost the events behind it.
+      if (this.#to.history.latest?.view.status !== "active") return { rejected, takenCount: index };
+      // Slow events must not add up to a stall, for which a supervisor would kill the process.
+      if (index > first && mustPause(clock)) return yielded("event").then(() => this.takeFrom(index));
+      try {
+        const taking = this.#take(index);
+        if (!(taking instanceof Promise)) continue;
+        const taken = taking.catch((error: unknown) => this.#reject(index, error));
+        const inTurn = taken.then(() => (mustPause(clock) ? yielded("event") : undefined));
+        return inTurn.then(() => this.takeFrom(index + 1));
+      } catch (error) {
+        this.#reject(index, error);
+      }
+    }
+    return rejected.length === 0 ? undefined : { rejected };
+  }
+
+  /** Until the answer, holds back the sender's next batch and the news of its end (EBA1). */
+  holdBackOthers(answer: Promise<unknown>): void {
+    const batches = (this.#to.batches ??= new Map());
+    const forget = (): unknown => batches.get(this.#caller) === taken && batches.delete(this.#caller);
+    const taken: Promise<unknown> = answer.then(forget, forget);
+    batches.set(this.#caller, taken);
+    const releaseEnd = this.#to.childNews?.holdEndOf(this.#caller);
+    if (releaseEnd === undefined) return;
+    const stopListening = onAbort(this.#call.signal, () => {
+      if (this.#stage !== "validating") return;
+      this.#stage = "givenUp"; // EBA2
+      releaseEnd();
+    });
+    const end = (): void => {
+      stopListening();
+      if (this.#stage !== "givenUp") releaseEnd();
+    };
+    answer.then(end, end);
+  }
+
+  /** Returns a promise only if the event waits for the schema. @throws why it was rejected */
+  #take(index: number): unknown {
+    const { spec } = this.#to;
+    const { core } = this.#to.runtime;
+    const event = this.#events[index];
+    this.#beforeStep();
+    assertArrived(spec, event);
+    if (spec.events === null) {
+      takeEvent(this.#to, event, this.#meta, this.#senderAt(index));
+      if (!isUnknownEvent(spec.machine, event.type)) return;
+      return logUnknownEvent(core, spec.machine, { type: event.type, from: this.#caller, to: core.path });
+    }
+    const validation = spec.events["~standard"].validate(event);
+    const takeValid = (result: Awaited<typeof validation>): void => {
+      const valid = validEventOf(spec, result);
+      this.#beforeStep();
+      takeEvent(this.#to, valid, this.#meta, this.#senderAt(index));
+    };
+    // Otherwise the handlers that wait for their turn would run between any two events of a batch.
+    if (index > 0 && !("then" in validation)) return takeValid(validation);
+    this.#stage = "validating";
+    const taking = Promise.resolve(validation).then(takeValid);
+    return taking.finally(() => {
+      if (this.#stage === "validating") this.#stage = "taking";
+    });
+  }
+
+  /** The event before this one may have invoked `nodeChildren`, and the batch may have yielded since. */
+  #beforeStep(): void {
+    if (this.#stage === "givenUp") this.#call.signal.throwIfAborted();
+    this.#to.childNews?.sendBeforeEventOf(this.#caller);
+  }
+
+  #reject(index: number, error: unknown): void {
+    this.#rejected.push([index, textOf(error).slice(0, REASON_LENGTH_MAX).toWellFormed()]);
+  }
 }
 
 /** Returns the function that gives the sender of the call's event at an index. */
-export function sendersIn(meta: Meta, caller: string): (index: number) => Sender | null {
+function sendersIn(meta: Meta, caller: string): (index: number) => Sender | null {
   const header = meta[SENDERS];
   if (header === undefined) {
     const machine = senderOf(caller, { isMachine: true });
@@ -65,8 +160,4 @@ function claimsIn(header: string): readonly unknown[] {
   } catch {
     return [];
   }
-}
-
-function rejectionOf(index: number, error: unknown): Rejection {
-  return [index, textOf(error).slice(0, REASON_LENGTH_MAX).toWellFormed()];
 }

@@ -22,7 +22,7 @@ import { recordedRefusal } from "../../../statechart/refusing-guards.js";
 import { revealedData, revealedFields } from "../../../statechart/revealed-data.js";
 import { recordedMarks } from "../../../statechart/step-marks.js";
 import { recordedType, type StepRecord } from "../../../statechart/step-record.js";
-import { activeStates, type MachineView } from "../../../statechart/view.js";
+import { activeStates, innermostStates, type MachineView } from "../../../statechart/view.js";
 import type { NodeCore } from "../../core/core.js";
 import { fitting, fittingLast } from "../../operating/fitting.js";
 import { HandlerError } from "../../options/handler-error.js";
@@ -110,6 +110,10 @@ export class MachineHistory {
   /** Undefined before the machine has started. */
   get latest(): PlainStep | undefined {
     return this.#steps.latest;
+  }
+
+  get innermostStates(): string[] {
+    return innermostStates(activeStates(this.latest?.view.value ?? {}));
   }
 
   get hasNewState(): boolean {

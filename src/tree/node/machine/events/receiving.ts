@@ -1,0 +1,101 @@
+/**
+ * Gives a node's machine one event from outside: checks it, takes the step, and turns a failure into the caller's error.
+ *
+ * REC1. Documents and timers that have yielded come first, so that the event does not overtake them.
+ * REC2. An event from another machine makes no view, so the context may hold anything, of any size.
+ */
+import type { AnyEventObject } from "xstate";
+import { codeOf, textOf } from "../../../../base/mishaps.js";
+import { crashText } from "../../../crash/crash-text.js";
+import { ONE_WAY } from "../../../protocol/machine-events.js";
+import type { Meta } from "../../../protocol/messages.js";
+import { EndlessLoopError } from "../../../statechart/loop-bounds.js";
+import { routeProblem } from "../../../statechart/own-routes.js";
+import type { PlainActor, PlainStep, StepCheck } from "../../../statechart/plain-actor.js";
+import { type Sender, senderOf } from "../../../statechart/step-marks.js";
+import { eventProblem, type MachineView } from "../../../statechart/view.js";
+import type { HandlerContext } from "../../options/commands.js";
+import { describeIssues } from "../../options/schema-issues.js";
+import type { NodeRuntime } from "../../runtime.js";
+import type { ResolvedMachine } from "../options.js";
+import { machineFailure, type MachineHistory } from "../views/history.js";
+
+/** The part of a `MachineHost` that takes events. */
+export interface Receiver {
+  readonly runtime: NodeRuntime;
+  readonly spec: ResolvedMachine;
+  readonly history: MachineHistory;
+  readonly actor: PlainActor | null;
+  deliverDocuments(): void;
+}
+
+type Validation = ReturnType<NonNullable<ResolvedMachine["events"]>["~standard"]["validate"]>;
+
+/** Handles a call whose caller waits for the view after its event. */
+export function receiveEvent(to: Receiver, event: unknown, { meta, caller }: HandlerContext): unknown {
+  const { spec } = to;
+  const sender = senderOf(caller);
+  assertArrived(spec, event);
+  if (spec.events === null) return takeEvent(to, event, meta, sender);
+  const validation = spec.events["~standard"].validate(event);
+  return Promise.resolve(validation).then((result) => takeEvent(to, validEventOf(spec, result), meta, sender));
+}
+
+export function assertRunning({ history }: Receiver): void {
+  const status = history.latest?.view.status ?? "not started";
+  if (status !== "active") throw machineFailure("MACHINE_NOT_RUNNING", `its status is "${status}"`);
+}
+
+/** Checks an event before the schema. The option `routes` is about the schema's output, whose `to` may differ. */
+export function assertArrived(spec: ResolvedMachine, event: unknown): asserts event is AnyEventObject {
+  assertEvent(event, spec.events !== null && spec.routes !== undefined ? null : spec);
+}
+
+export function validEventOf(spec: ResolvedMachine, result: Awaited<Validation>): AnyEventObject {
+  if (result.issues !== undefined) throw machineFailure("MACHINE_EVENT_INVALID", describeIssues(result.issues));
+  assertEvent(result.value, spec);
+  return result.value;
+}
+
+/** Checks a route only if it is given the machine's `spec`. */
+function assertEvent(event: unknown, spec: ResolvedMachine | null): asserts event is AnyEventObject {
+  const problem = eventProblem(event) ?? (spec && routeProblem(spec.machine, event as AnyEventObject, spec.routes));
+  if (problem !== null) throw machineFailure("MACHINE_EVENT_INVALID", problem);
+}
+
+/** Takes the step for a checked event, and measures it if the node has telemetry. */
+export function takeEvent(to: Receiver, event: AnyEventObject, meta: Meta | null, sender: Sender | null): MachineView {
+  const { history, spec } = to;
+  const { options, path } = to.runtime.core;
+  const name = spec.machine.id;
+  const measured = options.telemetry?.begin({ kind: "machineEvent", name, path, about: event.type, meta });
+  if (measured === undefined) return step(to, event, meta, sender);
+  try {
+    const view = measured.run(() => step(to, event, meta, sender));
+    measured.end({ status: "completed", states: history.innermostStates });
+    return view;
+  } catch (thrown) {
+    const code = codeOf(thrown);
+    measured.recordError(code === "MACHINE_CRASHED" ? history.latest?.thrown : thrown);
+    measured.end({ status: "failed", code, message: textOf(thrown), states: history.innermostStates });
+    throw thrown;
+  }
+}
+
+function step(to: Receiver, event: AnyEventObject, meta: Meta | null, sender: Sender | null): MachineView {
+  const { history } = to;
+  to.deliverDocuments(); // REC1
+  to.actor?.fireOverdueTimers();
+  assertRunning(to);
+  const isOneWay = meta?.[ONE_WAY] !== undefined;
+  const checkView: StepCheck = (after, before) => history.rejectionOf(event.type, after, before);
+  const rejection = to.actor?.send(event, isOneWay ? null : checkView, sender); // REC2
+  if (rejection instanceof EndlessLoopError) {
+    throw machineFailure(rejection.code, `the event ${event.type} was rejected, because ${rejection.message}`);
+  }
+  if (rejection) throw rejection;
+  const taken = history.latest as PlainStep;
+  if (taken.view.status === "error")
+    throw machineFailure("MACHINE_CRASHED", `it crashed on the event ${event.type}: ${crashText(taken.thrown)}`);
+  return isOneWay ? taken.view : history.sendable(taken, "the event was processed, but ");
+}
