@@ -9,7 +9,7 @@ import type { MachineProbe } from "../machine-probes.js";
 
 /** The part of a `MachineHost` that takes its machine's events for others. */
 interface SendingHost {
-  readonly probe: MachineProbe | undefined;
+  readonly probe: Pick<MachineProbe, "sentToActor"> | undefined;
   post(path: string, event: AnyEventObject): void;
 }
 

@@ -1,0 +1,45 @@
+/**
+ * Gives equal states of the model one short key. States that differ only in the date count as equal.
+ *
+ * Most parts of a state are shared with the state before it. So each part gets a number, for which its text is made once.
+ */
+import type { AnyMachineSnapshot } from "xstate";
+import type { Member, ModelState } from "./state.js";
+import { textOfValue } from "./value-text.js";
+
+export class StateKeys {
+  readonly #ofTexts = new Map<string, number>();
+  readonly #ofParts = new WeakMap<object, number>();
+
+  keyOf({ members, calls, timers }: ModelState, outsideText: string): string {
+    let key = `${this.#numberOfText(outsideText)}`;
+    for (const path of Object.keys(members).toSorted()) key += ` ${this.#keyOfMember(path, members[path] as Member)}`;
+    for (const call of calls) key += `c${this.#numberOf(call, () => ({ ...call, sinceMs: 0 }))}`;
+    for (const timer of timers) key += `t${this.#numberOf(timer, () => [timer.path, timer.event, timer.isImminent])}`;
+    return key;
+  }
+
+  #keyOfMember(path: string, { snapshot, invocations, isUnlisted }: Member): string {
+    const inputs = (): unknown => invocations.map(({ name, actor }) => [name, actor.options.input]);
+    const state = snapshot === null ? path : this.#numberOf(snapshot, () => [path, ...partsOf(snapshot), inputs()]);
+    return `${state}${isUnlisted === true ? "-" : ":"}${invocations.length}`;
+  }
+
+  #numberOf(part: object, value: () => unknown): number {
+    const known = this.#ofParts.get(part);
+    if (known !== undefined) return known;
+    const number = this.#numberOfText(textOfValue(value()));
+    this.#ofParts.set(part, number);
+    return number;
+  }
+
+  #numberOfText(text: string): number {
+    if (!this.#ofTexts.has(text)) this.#ofTexts.set(text, this.#ofTexts.size);
+    return this.#ofTexts.get(text) as number;
+  }
+}
+
+function partsOf({ value, context, status, historyValue }: AnyMachineSnapshot): readonly unknown[] {
+  const history = Object.values<readonly { id: string }[]>(historyValue ?? {}).flat();
+  return [value, context, status, history.map(({ id }) => id)];
+}

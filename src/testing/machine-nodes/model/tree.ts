@@ -1,0 +1,313 @@
+/**
+ * Imitates what nodes do with their machines: starts, deliveries, crashes, restarts, lists of children and their news.
+ *
+ * A mistake here cannot fail a test, because real nodes repeat each failure, but it can hide a bug. So
+ * `test/testing/model-lockstep.test.ts` compares the model with real nodes after each step. These things are
+ * simpler here: a node ends at once, an event for one that has ended is not tried again, a restart takes a fixed time, the
+ * calls that one step opens are in a fixed order, and an event for an id that is not listed waits for that id's next child.
+ */
+import type { AnyEventObject, AnyMachineSnapshot } from "xstate";
+import { isLiveKind } from "../../../actors/live/live-kind.js";
+import { applySchema } from "../../../actors/shard/checks.js";
+import type { NodeChildEvent } from "../../../tree/node/machine/child-news.js";
+import { lastToken, parentPath, pathBelow } from "../../../tree/protocol/path.js";
+import { copyOf } from "../../actors/canonical.js";
+import type { MachineTestSettings } from "../options.js";
+import { Calls } from "./calls.js";
+import { Scope, type ScopePort } from "./scope.js";
+import {
+  type Call,
+  childrenOf,
+  Draft,
+  type Invocation,
+  isPlan,
+  isRunning,
+  type Member,
+  ModelGap,
+  type ModelState,
+  type Plan,
+  type Posted,
+  type Timer,
+} from "./state.js";
+import { textOfValue } from "./value-text.js";
+
+/** The model gives up at an asynchronous schema, so nothing waits this long. */
+const VALIDATION_MS = 1_000;
+
+type Kind = MachineTestSettings["actors"][number]["kind"];
+
+export class ModelTree implements ScopePort {
+  readonly root: string;
+  readonly settings: MachineTestSettings;
+  readonly draft = new Draft();
+  readonly calls: Calls;
+  readonly #scopes = new Map<string, Scope>();
+
+  constructor(root: string, settings: MachineTestSettings) {
+    this.root = root;
+    this.settings = settings;
+    this.calls = new Calls(this.draft, root, settings);
+  }
+
+  /** Takes a step from this state, with all that follows at once. @throws ModelGap, and what the user's code throws */
+  step(from: ModelState, take: () => void): ModelState {
+    const { draft } = this;
+    draft.begin(from);
+    this.calls.beginStep();
+    take();
+    for (let job = draft.takeJob(); job !== undefined; job = draft.takeJob()) {
+      draft.countWork();
+      job();
+    }
+    return draft.state;
+  }
+
+  /** The listed actors exist before the node does. */
+  startAll(plan: Plan): void {
+    for (const { kind, id, input } of this.settings.actors) {
+      if (id !== undefined) this.#startActor(kind, `${kind.name}/${id}`, input);
+    }
+    this.#start(this.root, plan, plan.input);
+  }
+
+  /** Gives the machine an event that needs no validation. */
+  send(path: string, event: AnyEventObject): void {
+    if (!isRunning(this.draft.state, path)) return;
+    const { plan, snapshot } = this.draft.at(path);
+    this.#transition(path, (scope) => plan.machine.transition(snapshot as AnyMachineSnapshot, event, scope.forXState));
+  }
+
+  /** @throws if the schema rejects it */
+  sendSample(given: AnyEventObject): void {
+    const event = this.#validated(this.root, this.draft.at(this.root).plan.machineOptions?.events, given);
+    if (typeof event === "string") throw new Error(event);
+    this.send(this.root, event);
+  }
+
+  arrive(call: Call): void {
+    this.calls.take((each) => each === call);
+    for (const posted of call.events) this.#deliver(call.to, posted);
+    this.calls.sendBehind(call);
+    const wasAwaited = this.draft.state.members[call.to]?.isUnlisted === true;
+    if (wasAwaited) this.draft.jobs.push(() => this.#followList(call.from));
+  }
+
+  fire(timer: Timer): void {
+    const { state } = this.draft;
+    state.timers = state.timers.filter((each) => each !== timer);
+    this.#scopeOf(timer.path).relay(timer.target, timer.event);
+  }
+
+  endInvocation(path: string, { actor }: Invocation): void {
+    const invocations = this.draft.at(path).invocations.filter((each) => each.actor !== actor);
+    this.draft.change(path, { invocations });
+  }
+
+  /** RAC5 */
+  crash(path: string, { losesCalls }: { readonly losesCalls: boolean }): void {
+    const { draft, calls } = this;
+    const { strategy = "one_for_one" } = draft.at(parentPath(path) ?? "").plan.supervision ?? {};
+    if (strategy !== "one_for_one") throw new ModelGap(`the parent of ${path} restarts ${strategy}`);
+    // The events of its descendants would have to pass through it.
+    calls.take(({ from }) => pathBelow(path, from) !== null);
+    for (const lost of calls.take(({ to }) => losesCalls && to === path)) calls.sendBehind(lost);
+    draft.state.downSinceMs ??= draft.state.nowMs;
+    this.#end(path);
+    const crashed = draft.at(path);
+    draft.remove(path);
+    draft.put(path, { ...crashed, snapshot: null });
+    this.#tellParent(path, { status: "down" });
+  }
+
+  /** RAC7 */
+  crashHost(path: string, lost: readonly Call[]): void {
+    this.calls.take((call) => lost.includes(call));
+    const { plan, snapshot } = this.draft.at(path);
+    if (plan.actor === "durable") return;
+    this.#end(path);
+    this.draft.change(path, { snapshot: { ...(snapshot as AnyMachineSnapshot), status: "stopped" } as never });
+  }
+
+  restart(): void {
+    const { state } = this.draft;
+    state.downSinceMs = null;
+    for (const [path, { plan, input, snapshot }] of Object.entries(state.members)) {
+      if (snapshot === null) this.#start(path, plan, input);
+    }
+  }
+
+  followChildren(path: string, invocation: Invocation): void {
+    const { state } = this.draft;
+    const running = childrenOf(state, path).filter((child) => isRunning(state, child));
+    const declared = this.draft.at(path).plan.children ?? [];
+    const standIns = declared.filter((child) => !isPlan(child)).map(({ id }) => `${path}.${id}`);
+    // A child is up once its own children are.
+    const inOrder = running.toSorted((one, other) => heightOf(state, one) - heightOf(state, other));
+    for (const child of [...inOrder, ...standIns]) this.#tell(invocation, child, { status: "up" });
+  }
+
+  /** Declared children start before their parent's machine. */
+  #start(path: string, plan: Plan, input: unknown): void {
+    if ("singleton" in plan && plan.singleton === true) throw new ModelGap(`${path} is a singleton`);
+    this.draft.put(path, { plan, input, snapshot: null, invocations: [], observers: [] });
+    for (const child of plan.children ?? []) if (isPlan(child)) this.#start(`${path}.${child.id}`, child, child.input);
+    this.#transition(path, (scope) => plan.machine.getInitialSnapshot(scope.forXState, input));
+  }
+
+  #startActor(kind: Kind, path: string, input: unknown): void {
+    this.#start(path, { machine: kind.machine, actor: isLiveKind(kind) ? "live" : "durable" }, copyOf(input));
+  }
+
+  /** A node drops an event that its schema rejects. @throws if an actor's schema does */
+  #deliver(to: string, { event, create }: Posted): void {
+    const { members } = this.draft.state;
+    const kind = this.settings.actors.find((each) => to.startsWith(`${each.kind.name}/`))?.kind;
+    const schema = kind === undefined ? members[to]?.plan.machineOptions?.events : kind.settings.events;
+    const validated = this.#validated(to, schema, event);
+    if (typeof validated === "string") {
+      if (kind !== undefined) throw new Error(validated);
+      return;
+    }
+    if (kind !== undefined && create !== undefined && !(to in members)) this.#startActor(kind, to, create.input);
+    this.send(to, validated);
+  }
+
+  /** Returns a copy of the event, or why the schema rejects it. */
+  #validated(to: string, events: Kind["settings"]["events"], event: AnyEventObject): AnyEventObject | string {
+    const validated = applySchema({ settings: { events, validationTimeoutMs: VALIDATION_MS } }, copyOf(event));
+    if (validated instanceof Promise) throw new ModelGap(`${to} has an asynchronous schema`);
+    return validated;
+  }
+
+  #transition(path: string, compute: (scope: Scope) => unknown): void {
+    const { draft } = this;
+    const scope = this.#scopeOf(path);
+    scope.deferred.length = 0;
+    const before = draft.at(path);
+    const snapshot = compute(scope) as AnyMachineSnapshot;
+    if (snapshot.status === "error") throw snapshot.error;
+    const isChange = snapshot !== before.snapshot;
+    if (isChange) {
+      const children = snapshot.children as Record<string, unknown>;
+      const invocations = draft.at(path).invocations.filter(({ actor }) => children[actor.id] === actor);
+      draft.change(path, { snapshot, invocations });
+    }
+    for (const deferred of scope.deferred.splice(0)) deferred();
+    if (!isChange) return;
+    if (snapshot.status === "active") this.#project(path, before);
+    else this.#finish(path, before, snapshot);
+  }
+
+  /** Follows the options `children` and `reported` of a machine that has changed. A batch of events makes one report. */
+  #project(path: string, before: Member): void {
+    const { jobs } = this.draft;
+    if (before.plan.machineOptions?.children) jobs.push(() => this.#followList(path));
+    if (before.snapshot === null) {
+      this.#report(path);
+      this.#tellParent(path, { status: "up" });
+    } else if (before.plan.machineOptions?.reported) jobs.push(() => this.#reportIfRunning(path));
+  }
+
+  #reportIfRunning(path: string): void {
+    if (!isRunning(this.draft.state, path)) return;
+    const before = textOfValue(this.draft.at(path).reported);
+    this.#report(path);
+    if (textOfValue(this.draft.at(path).reported) !== before) this.#tellParent(path, { status: "up" });
+  }
+
+  #report(path: string): void {
+    const { plan, snapshot } = this.draft.at(path);
+    const project = plan.machineOptions?.reported;
+    if (project === undefined) return;
+    if (project.length > 1) throw new ModelGap(`${path} reports on its children`);
+    this.draft.change(path, { reported: project(snapshot as AnyMachineSnapshot, []) });
+  }
+
+  #finish(path: string, before: Member, snapshot: AnyMachineSnapshot): void {
+    this.#report(path);
+    if (path === this.root) return;
+    if (before.plan.restart === "permanent") throw new ModelGap(`${path} finishes and restarts`);
+    if (before.snapshot === null) this.#tellParent(path, { status: "up" });
+    this.#end(path);
+    this.#tellParent(path, { status: "done", output: snapshot.output });
+  }
+
+  /** Ends a machine and its descendants. Their last events arrive at once (RAC6). */
+  #end(path: string): void {
+    const { draft } = this;
+    if (draft.at(path).snapshot === null) return;
+    for (const child of childrenOf(draft.state, path).toReversed()) {
+      this.#end(child);
+      draft.remove(child);
+    }
+    for (const observer of draft.at(path).observers) observer.complete?.();
+    draft.change(path, { invocations: [], observers: [] });
+    draft.state.timers = draft.state.timers.filter((timer) => timer.path !== path);
+    for (const { to, events, behind } of this.calls.take(({ from }) => from === path)) {
+      for (const posted of [...events, ...behind]) draft.jobs.push(() => this.#deliver(to, posted));
+    }
+  }
+
+  #followList(path: string): void {
+    const { draft } = this;
+    if (!isRunning(draft.state, path)) return;
+    const { plan, snapshot } = draft.at(path);
+    const entries = plan.machineOptions?.children?.(snapshot as never);
+    if (!entries) return;
+    const template = plan.supervision?.template;
+    if (!isPlan(template)) throw new ModelGap(`${path} lists children without a machine`);
+    const listed = new Map(Array.from(entries, ({ id, args }) => [`${path}.${id}`, args]));
+    const ofTemplate = childrenOf(draft.state, path).filter((child) => draft.at(child).plan === template);
+    for (const child of ofTemplate) this.#removeIfUnlisted(child, listed);
+    for (const [child, args] of listed) if (!(child in draft.state.members)) this.#start(child, template, args);
+    if (Object.values(draft.state.members).every((each) => each.snapshot !== null)) draft.state.downSinceMs = null;
+  }
+
+  /** A child that is no longer listed, or with other `args`, first gets its last events. */
+  #removeIfUnlisted(child: string, listed: ReadonlyMap<string, unknown>): void {
+    const { draft } = this;
+    const { input, isUnlisted, snapshot } = draft.at(child);
+    const isKept = listed.has(child) && textOfValue(listed.get(child)) === textOfValue(input);
+    if (isKept && isUnlisted !== true) return;
+    draft.change(child, { isUnlisted: true });
+    const wasRunning = isRunning(draft.state, child);
+    const hasEvents = draft.state.calls.some(({ from, to }) => from === parentPath(child) && to === child);
+    const awaitsEvents = hasEvents && (wasRunning || snapshot === null);
+    if (awaitsEvents && isKept) throw new ModelGap(`${child} is listed again before it has got its last events`);
+    if (awaitsEvents) return;
+    // Its last view stays, as in `RunMachines.views`.
+    if (snapshot?.status === "done" && !listed.has(child)) return;
+    this.#end(child);
+    if (wasRunning) this.#tellParent(child, { status: "down" });
+    draft.remove(child);
+  }
+
+  /** Gives news of a child to each `nodeChildren` of its parent. */
+  #tellParent(child: string, news: Pick<NodeChildEvent, "status" | "output">): void {
+    if (this.draft.at(child).plan.actor !== undefined) return;
+    const invocations = this.draft.state.members[parentPath(child) ?? ""]?.invocations ?? [];
+    for (const invocation of invocations) if (invocation.name === null) this.#tell(invocation, child, news);
+  }
+
+  #tell({ actor }: Invocation, child: string, news: Pick<NodeChildEvent, "status" | "output">): void {
+    const { draft } = this;
+    const parent = parentPath(child) ?? "";
+    const event = { type: "node.child", id: lastToken(child), reported: draft.state.members[child]?.reported, ...news };
+    // An end takes longer than the last events and their effects (CHN2).
+    const jobs = news.status === "up" ? draft.jobs : draft.lastJobs;
+    jobs.push(() => {
+      const isFollowing = draft.state.members[parent]?.invocations.some((each) => each.actor === actor);
+      if (isFollowing === true) this.send(parent, event);
+    });
+  }
+
+  #scopeOf(path: string): Scope {
+    const scope = this.#scopes.get(path) ?? new Scope(this, path);
+    this.#scopes.set(path, scope);
+    return scope;
+  }
+}
+
+function heightOf(state: ModelState, path: string): number {
+  return 1 + Math.max(0, ...childrenOf(state, path).map((child) => heightOf(state, child)));
+}
