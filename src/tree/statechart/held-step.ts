@@ -1,11 +1,11 @@
 /**
- * Holds back the effects of one step of a running machine. Pass `scope` to the machine's `transition`, and then call
- * either `release` or `discard`.
+ * Holds back the effects of one step of a running machine. Call `run`, and then either `release` or `discard`.
  *
  * HST1. Released effects run in the order in which XState would have run them.
  * HST2. A discarded step has run no action, sent no event, and started or stopped no timer or child.
  */
 import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, ExecutableActionObject } from "xstate";
+import { EndlessLoopError } from "./loop-bounds.js";
 import { systemIdOf, type SystemIds } from "./system-ids.js";
 
 export const STOP = { type: "xstate.stop" };
@@ -17,7 +17,8 @@ const DEFERRED_ACTIONS: ReadonlySet<string> = new Set(
 );
 
 export class HeldStep {
-  readonly scope: AnyActorScope;
+  /** Why the step is to be discarded. Null once effects have run. */
+  rejection: Error | null = null;
   readonly #real: AnyActorScope;
   readonly #ids: SystemIds;
   readonly #defersActions: boolean;
@@ -31,11 +32,25 @@ export class HeldStep {
     this.#real = real;
     this.#ids = ids;
     this.#defersActions = defersActions;
-    this.scope = {
-      ...real,
-      defer: (effect) => this.#hold(() => real.defer(effect)),
-      actionExecutor: (action) => this.#execute(action),
-    };
+  }
+
+  /** Calls `step` with a scope that holds effects. Returns null for an endless loop that can still be discarded. */
+  run<Result>(step: (scope: AnyActorScope) => Result): Result | null {
+    try {
+      return step({
+        ...this.#real,
+        defer: (effect) => this.#hold(() => this.#real.defer(effect)),
+        actionExecutor: (action) => this.#execute(action),
+      });
+    } catch (thrown) {
+      if (this.#isHeld && thrown instanceof EndlessLoopError) return null;
+      this.release(); // XState runs the actions that come before an error.
+      throw thrown;
+    }
+  }
+
+  reject(reason: Error): void {
+    if (this.#isHeld) this.rejection ??= reason;
   }
 
   /** False once effects have run: the step can no longer be discarded. */
@@ -45,11 +60,12 @@ export class HeldStep {
 
   /** Call this for each actor that is created during the step. */
   created(actor: AnyActorRef): void {
-    this.#created.add(actor);
+    if (this.#isHeld) this.#created.add(actor);
   }
 
   /** Runs the held effects. Later effects of the step are not held. @throws what an action throws */
   release(): void {
+    this.rejection = null;
     this.#end();
     for (const effect of this.#effects.splice(0)) effect(); // HST1
   }

@@ -17,7 +17,7 @@ function known(
 }
 
 const SUPERVISOR = "machines/supervision/supervisor.ts";
-const MACHINE_TIMER = { file: "src/tree/statechart/plain-actor.ts", find: "entry, callback), delayMs)" };
+const MACHINE_TIMER = { file: "src/tree/statechart/actor-timers.ts", find: "entry, callback), delayMs)" };
 
 export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
   known("task-loses-last-attempt", "a task is dead one attempt early", ["retries", "task attempts"], {

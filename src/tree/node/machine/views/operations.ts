@@ -1,7 +1,7 @@
 /** The calls by which callers and tools reach the machine of a node. */
 import type { CrashedRun } from "../../../crash/evidence.js";
 import type { MachineChart } from "../../../statechart/describe.js";
-import type { PendingTimer } from "../../../statechart/plain-actor.js";
+import type { PendingTimer } from "../../../statechart/actor-timers.js";
 import type { InnerCursor, InnerMachine, StepRecord } from "../../../statechart/step-record.js";
 import type { MachineView } from "../../../statechart/view.js";
 import { contract, operation } from "../../options/contract.js";

@@ -1,0 +1,108 @@
+/**
+ * The clock of a `PlainActor`'s system. XState's own could not list its timers, and would fire thousands without a pause.
+ * A timer is _overdue_ if its time has come, but it has yielded to the event loop.
+ */
+import { runDetached } from "../../base/async-context.js";
+import { LinkedSet } from "../../base/linked-map.js";
+import type { Clock, Timer } from "../../base/time/clock.js";
+import { setDelay } from "../../base/time/manual-clock.js";
+import { afterYield, mustYield } from "../../base/time/yielding.js";
+
+/** A delayed event that has not been delivered yet. */
+export interface PendingTimer {
+  /** The event's type. For an `after` it is the `event` of the transition in the machine's chart. */
+  readonly event: string;
+  /** Milliseconds since 1970, by the node's clock. */
+  readonly dueAtMs: number;
+}
+
+/** An item of a linked list, which takes less memory than a set. */
+interface TimerEntry extends PendingTimer {
+  /** Null once it has fired or was cleared. */
+  timer: Timer | null;
+  older: TimerEntry | null;
+  newer: TimerEntry | null;
+}
+
+export class ActorTimers {
+  /** The type of the event that XState is scheduling: `setTimeout` is given only a callback. */
+  scheduling = "";
+  readonly #clock: Clock;
+  #newest: TimerEntry | null = null;
+  /** Oldest first. Never empty. */
+  #overdue: LinkedSet<() => void> | null = null;
+  #isClosed = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get pending(): PendingTimer[] {
+    const timers: PendingTimer[] = [];
+    for (let entry = this.#newest; entry !== null; entry = entry.older) {
+      timers.push({ event: entry.event, dueAtMs: entry.dueAtMs });
+    }
+    return timers.toReversed().toSorted((one, other) => one.dueAtMs - other.dueAtMs);
+  }
+
+  setTimeout(callback: () => void, givenMs: number): TimerEntry {
+    const delayMs = givenMs > 0 ? Math.min(Math.ceil(givenMs), Number.MAX_SAFE_INTEGER / 2) : 0;
+    const dueAtMs = Math.floor(this.#clock.wallNow() + delayMs);
+    const entry: TimerEntry = { event: this.scheduling, dueAtMs, timer: null, older: this.#newest, newer: null };
+    entry.timer = setDelay(this.#clock, this.#fireInTurn.bind(this, entry, callback), delayMs);
+    if (entry.older !== null) entry.older.newer = entry;
+    this.#newest = entry;
+    if (this.#isClosed) this.clearTimeout(entry);
+    return entry;
+  }
+
+  clearTimeout(entry: TimerEntry): void {
+    if (entry.timer === null) return;
+    this.#clock.clearTimeout(entry.timer);
+    this.#unlink(entry);
+  }
+
+  fireOverdue(): void {
+    while (this.#overdue !== null) this.#fireNextOverdue();
+  }
+
+  /** Clears all timers, and any later one. */
+  close(): void {
+    this.#isClosed = true;
+    while (this.#newest !== null) this.clearTimeout(this.#newest);
+  }
+
+  /** Thousands of machines may have a timer for the same moment. */
+  #fireInTurn(entry: TimerEntry, callback: () => void): void {
+    if (this.#overdue === null && !mustYield(this.#clock)) return this.#fire(entry, callback);
+    const overdue = (this.#overdue ??= new LinkedSet());
+    overdue.add(() => this.#fire(entry, callback));
+    afterYield("event", () => this.#fireNextOverdue());
+  }
+
+  #fireNextOverdue(): void {
+    const fire = this.#overdue?.first;
+    if (fire === undefined) return;
+    this.#overdue?.delete(fire);
+    if (this.#overdue?.size === 0) this.#overdue = null;
+    fire();
+  }
+
+  #fire(entry: TimerEntry, callback: () => void): void {
+    const isCancelled = entry.timer === null;
+    if (isCancelled) return;
+    this.#unlink(entry);
+    // Otherwise a machine that polls would stay in the trace of one event for ever.
+    runDetached(callback);
+  }
+
+  #unlink(entry: TimerEntry): void {
+    const { older, newer } = entry;
+    if (older !== null) older.newer = newer;
+    if (newer === null) this.#newest = older;
+    else newer.older = older;
+    entry.timer = null;
+    entry.older = null;
+    entry.newer = null;
+  }
+}
