@@ -11,8 +11,8 @@ export const FLEET_MUTATIONS: readonly Mutation[] = [
   }),
   known("grant-becomes-epoch", "a site takes its parent's grant as its own epoch", {
     file: "src/tree/node/parent/uplink.ts",
-    find: "if (!this.core.takesOwnEpoch) this.core.epoch",
-    replace: "this.core.epoch",
+    find: "if (!core.takesOwnEpoch) core.epoch",
+    replace: "core.epoch",
   }),
   known("children-end-copy", "the children end one copy of a site, while the parent ends the other", {
     file: "src/tree/node/children/rivalry.ts",

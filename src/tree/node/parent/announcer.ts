@@ -5,16 +5,19 @@
  *     make it stale. Ten thousand nodes that start in one process would otherwise keep each other from getting through.
  * AN2. All answers to a newer parent have one attempt number, so its offer counts even if it arrives after a repetition.
  */
+import { compareEpochs, type Epoch, isEpochPossible } from "../../../../machines/node/epoch.js";
 import { nextBackoffMs } from "../../../../machines/supervision/backoff.js";
-import type { Clock, Random, Timer } from "../../../base/time/clock.js";
+import type { Timer } from "../../../base/time/clock.js";
 import { readFirst } from "../../../base/time/late-timer.js";
+import { type InitOpen, PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN, type UpMessage } from "../../protocol/messages.js";
+import type { NodeCore } from "../core/core.js";
+import { neighboursOf } from "../core/neighbours.js";
 
 export interface AnnouncerPort {
-  readonly clock: Clock;
-  readonly random: Random;
-  /** Nothing is lost on the way: a parent that was not there will call. */
-  readonly isLossless: boolean;
-  announce(attempt: number): void;
+  readonly core: NodeCore;
+  readonly parentEpoch: Epoch;
+  readonly absence: string;
+  tell(message: UpMessage): void;
 }
 
 const BACKOFF = { baseMs: 100, maxMs: 5_000 };
@@ -23,11 +26,17 @@ export const PROBE_ANSWER_MAX_MS = BACKOFF.baseMs;
 const LOSSLESS_BACKOFF = { baseMs: 2_000, maxMs: 10_000 };
 /** Announcements that a newer parent's call is worth while the present one lives. */
 const CALL_ATTEMPTS_MAX = 5;
+/** Announcements after which the log says that nobody answers: some seconds. */
+const UNANSWERED_ATTEMPTS = 7;
 
 export class Announcer {
-  /** The latest attempt: only an offer that answers it counts. */
-  attempt = 0;
+  /** Why a parent opens no session with this process; empty when none said so. */
+  refusal = "";
   readonly #port: AnnouncerPort;
+  /** The latest attempt: only an offer that answers it counts. */
+  #attempt = 0;
+  /** The attempt at which the log says that no parent answers; 0 for none. */
+  #warningAttempt = UNANSWERED_ATTEMPTS;
   #isSeeking = false;
   #isRetired = false;
   #delayMs = 0;
@@ -56,7 +65,7 @@ export class Announcer {
     if (this.#isRetired) return;
     this.#isSeeking = true;
     this.#delayMs = 0;
-    this.#announce();
+    this.#announceNext();
   }
 
   /** A parent called: answers soon, but ten thousand children must not answer one broadcast in the same instant. */
@@ -65,7 +74,7 @@ export class Announcer {
     this.#isSeeking = true;
     this.#delayMs = 0;
     if (isRival) this.#callAttempts = CALL_ATTEMPTS_MAX;
-    this.#arm(this.#port.random() * PROBE_ANSWER_MAX_MS);
+    this.#arm(this.#port.core.options.random() * PROBE_ANSWER_MAX_MS);
   }
 
   /** Announces soon instead of at the end of a long delay, if it announces at all. */
@@ -86,35 +95,92 @@ export class Announcer {
     this.stop();
   }
 
-  #announce(): void {
+  accepted(): void {
+    this.stop();
+    this.refusal = "";
+    this.#warningAttempt = 0;
+  }
+
+  /** It may be a parent of another tree that says so, or change its mind: the node goes on announcing itself. */
+  refused(reason: string): void {
+    if (reason === this.refusal) return;
+    this.refusal = reason;
+    const { log, path, parentPath } = this.#port.core;
+    log.warn({ event: "parent.refused", path, reason }, `the parent ${parentPath} refuses ${path}: ${reason}`);
+  }
+
+  warnAfter(attempts = UNANSWERED_ATTEMPTS): void {
+    this.#warningAttempt = this.#attempt + attempts;
+  }
+
+  /** Why an offer cannot count, whichever parent made it; null when it can. */
+  faultOf({ attempt, epoch, parentEpoch, version }: InitOpen): string | null {
+    if (!this.#isSeeking || attempt !== this.#attempt) return "stale offer"; // U2
+    // Made by another parent before this process had an epoch: it keeps the one it has.
+    const own = this.#port.core.grant;
+    if (own.length > 0 && compareEpochs(epoch, own) !== 0) return "stale offer";
+    // No parent could ever outrank it.
+    if (!isEpochPossible(parentEpoch)) return "impossible epoch";
+    if (compareEpochs(parentEpoch, this.#port.parentEpoch) < 0) return "stale epoch";
+    return version < PROTOCOL_VERSION_MIN || version > PROTOCOL_VERSION_MAX ? "protocol version" : null;
+  }
+
+  /** Sends the latest attempt. */
+  announce(parentEpoch = this.#port.parentEpoch): void {
+    const { core } = this.#port;
+    if (this.#attempt === this.#warningAttempt && this.refusal === "") {
+      this.#warningAttempt = 0;
+      const { log, path, outage, isAutonomous } = core;
+      const effect = isAutonomous ? "runs autonomously until it can join" : "cannot join";
+      log.warn({ event: "parent.missing", path }, `${path} ${effect}: ${outage || this.#port.absence}`);
+    }
+    this.#port.tell({
+      kind: "ready.announce",
+      seq: 0,
+      treeId: core.options.treeId,
+      childBoot: core.boot,
+      attempt: this.#attempt,
+      epoch: core.grant,
+      parentEpoch,
+      versionMin: PROTOCOL_VERSION_MIN,
+      versionMax: PROTOCOL_VERSION_MAX,
+      inspected: core.options.inspect !== null,
+      ...(core.tap?.isRecording === true && { recorded: true }),
+      autonomous: core.isAutonomous,
+      connection: neighboursOf(core).connection,
+    });
+  }
+
+  #announceNext(): void {
     if (this.#callAttempts !== null && this.#callAttempts-- === 0) return this.stop();
-    if (!this.#isRepeating) this.attempt++;
+    if (!this.#isRepeating) this.#attempt++;
     this.#isRepeating = this.isAnsweringRival; // AN2
-    this.#port.announce(this.attempt);
-    this.#delayMs = nextBackoffMs(this.#backoff, this.#delayMs, this.#port.random());
+    this.announce();
+    this.#delayMs = nextBackoffMs(this.#backoff, this.#delayMs, this.#port.core.options.random());
     this.#arm(this.#delayMs);
   }
 
+  /** Within a thread nothing is lost on the way, and a parent that was not there will call. */
   get #backoff(): typeof BACKOFF {
-    return this.#port.isLossless && this.#callAttempts === null ? LOSSLESS_BACKOFF : BACKOFF;
+    return this.#port.core.staysInThread && this.#callAttempts === null ? LOSSLESS_BACKOFF : BACKOFF;
   }
 
   #arm(delayMs: number): void {
     this.#clearTimer();
-    this.#dueAtMs = this.#port.clock.now() + delayMs;
-    this.#timer = this.#port.clock.setTimeout(() => this.#due(), delayMs);
+    this.#dueAtMs = this.#port.core.options.clock.now() + delayMs;
+    this.#timer = this.#port.core.options.clock.setTimeout(() => this.#due(), delayMs);
   }
 
   #due(): void {
     const timer = this.#timer;
-    readFirst(this.#port.clock, this.#dueAtMs, () => {
+    readFirst(this.#port.core.options.clock, this.#dueAtMs, () => {
       // AN1
-      if (this.#timer === timer) this.#announce();
+      if (this.#timer === timer) this.#announceNext();
     });
   }
 
   #clearTimer(): void {
-    if (this.#timer !== null) this.#port.clock.clearTimeout(this.#timer);
+    if (this.#timer !== null) this.#port.core.options.clock.clearTimeout(this.#timer);
     this.#timer = null;
   }
 }

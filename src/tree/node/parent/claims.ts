@@ -51,6 +51,8 @@ export class Claims {
   #former: FormerParent | null = null;
   /** The former parent has spoken since. */
   #isContested = false;
+  /** It has spoken while there was no session. */
+  #isBack = false;
   #takeovers = NO_TAKEOVERS;
   /** Epoch of the newer parent whose call is answered. */
   #rivalEpoch: Epoch = [];
@@ -65,6 +67,7 @@ export class Claims {
   noteFormer(former: FormerParent): void {
     this.#former = former;
     this.#isContested = false;
+    this.#isBack = false;
   }
 
   /** Whether another process than our parent may call us or open a session; otherwise it is told why not. */
@@ -94,12 +97,18 @@ export class Claims {
     return compareEpochs(parentEpoch, this.#rivalEpoch) <= 0;
   }
 
-  /** Somebody spoke in a session that is not ours: the former parent is told that it was superseded. */
-  heardStale(session: string): void {
-    const { parentBoot, isOpen } = this.#port;
+  /**
+   * Somebody spoke in a session that is not ours. A former parent that was superseded is told so. One that we have only
+   * given up is worth asking again at once, but only once, since it may have reasons not to answer.
+   */
+  heardStale(session: string): "parentIsBack" | null {
+    const { parentBoot, isOpen, channel } = this.#port;
     const former = this.#former;
-    if (former === null || (session !== former.session && session !== former.broadcastSession)) return;
+    if (former === null || (session !== former.session && session !== former.broadcastSession)) return null;
     if (former.boot !== parentBoot && isOpen) this.#fence(former.boot);
+    if (channel !== null || this.#isBack) return null;
+    this.#isBack = true;
+    return "parentIsBack";
   }
 
   /**
