@@ -52,8 +52,8 @@ export const LISTED_MUTATIONS: readonly Mutation[] = [
     replace: "",
   }),
   known("same-array-is-read", "each iteration reads the same array again", {
-    file: LISTED_CHILDREN,
-    find: "const isNew = result !== this.#followed;",
+    file: "src/tree/node/machine/listed/list-entries.ts",
+    find: "const isNew = result !== this.followed;",
     replace: "const isNew = true;",
   }),
 ];

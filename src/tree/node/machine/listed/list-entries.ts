@@ -1,15 +1,80 @@
-/** Reads the entries that `machineOptions.children` returns. */
+/**
+ * Reads the _results_ of `machineOptions.children`. Checking each in full would make a step slow among many children.
+ * So only a result that is _followed_, at the end of an event-loop iteration, is checked. Others are searched by id.
+ */
 import { InvalidOptionError } from "../../../../base/errors.js";
 import { record } from "../../../../base/option-checks.js";
 import { assertToken } from "../../../protocol/path.js";
 import { assertDynamicChild } from "../../options/child-options.js";
-import { areEqual } from "./equal-args.js";
+import { areEqual, isEntryCopy } from "./equal-args.js";
 import type { ListedChild } from "../options.js";
 
 /** An index costs about as much as this many searches. */
 const SEARCHES_MAX = 16;
+/** Equals no result. */
+const UNREAD = Symbol("unread");
+
+/** Null while the list is not known. Undefined if there is none, as when the function has failed. */
+export type ListResult = readonly unknown[] | null | undefined;
 
 type UncheckedEntry = ListedChild | null | undefined;
+
+export class ListReader {
+  /** The valid entries of the last list that was followed, by id. */
+  entries = new Map<string, ListedChild>();
+  /** Why its other entries are invalid. */
+  errors: readonly unknown[] = [];
+  /** The result that the children match. */
+  followed: ListResult | typeof UNREAD = UNREAD;
+  /** For the latest result that has not been followed. */
+  #finder: EntryFinder | null = null;
+  /** The latest result of any step, and its entries at that time. */
+  #seen: ListResult = null;
+  #seenEntries: readonly unknown[] = [];
+
+  /** Without a result, the last list counts. */
+  find(id: string, result: ListResult): ListedChild | undefined {
+    if (result === this.followed || !result) return this.entries.get(id);
+    if (this.#finder?.result !== result) this.#finder = new EntryFinder(result);
+    return this.#finder.find(id);
+  }
+
+  /** Returns the ids whose entries may have changed since the result before this one. */
+  changedIn(result: ListResult, doArgsMatter: (id: string) => boolean): readonly string[] {
+    if (!result || result === this.#seen) return [];
+    const ids = changedIds(this.#seenEntries, result, doArgsMatter);
+    this.#see(result);
+    return ids;
+  }
+
+  /** Takes the entries of a result that is to be followed. Returns false if the children match it already. */
+  read(result: ListResult): boolean {
+    this.#finder = null;
+    if (result && result !== this.#seen) this.#see(result);
+    if (result && result !== this.followed && this.#repeatsFollowed(result)) this.followed = result;
+    const isNew = result !== this.followed;
+    if (isNew && result) ({ entries: this.entries, errors: this.errors } = readEntries(result));
+    return isNew;
+  }
+
+  /** The children have changed, so the next result is read even if it is the same. */
+  invalidate(): void {
+    this.followed = UNREAD;
+  }
+
+  #see(result: readonly unknown[]): void {
+    this.#seen = result;
+    this.#seenEntries = result.slice();
+  }
+
+  /** A function that maps its context makes a new array at each step, mostly with the same content. */
+  #repeatsFollowed(result: readonly unknown[]): boolean {
+    if (!Array.isArray(this.followed) || result.length !== this.entries.size || this.errors.length > 0) return false;
+    let at = 0;
+    for (const entry of this.entries.values()) if (!isEntryCopy(entry, result[at++])) return false;
+    return true;
+  }
+}
 
 /** Finds entries in a result without checking it. Most steps ask for one child, so the index is made only for many. */
 export class EntryFinder {
@@ -33,7 +98,7 @@ export class EntryFinder {
  * Returns the ids of `before` that lie between the beginning and the end that both lists share. That is much cheaper than
  * an index, and for most steps leaves one id or none. It compares `args` only where they matter.
  */
-export function changedIds(
+function changedIds(
   before: readonly unknown[],
   after: readonly unknown[],
   doArgsMatter: (id: string) => boolean,
@@ -52,13 +117,8 @@ export function changedIds(
   return before.slice(head, before.length - tail).map((entry) => (entry as UncheckedEntry)?.id ?? "");
 }
 
-interface Entries {
-  readonly entries: Map<string, ListedChild>;
-  readonly errors: readonly unknown[];
-}
-
 /** Of several entries with one id, the first counts. */
-export function readEntries(result: readonly unknown[]): Entries {
+export function readEntries(result: readonly unknown[]): Pick<ListReader, "entries" | "errors"> {
   const entries = new Map<string, ListedChild>();
   const errors: unknown[] = [];
   for (const given of result) {

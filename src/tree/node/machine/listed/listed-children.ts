@@ -2,6 +2,10 @@
  * Makes a node's children follow `machineOptions.children`. Each entry has one `Addressee`, and is declared to the
  * supervisor as soon as its id is free. The supervisor paces the starts.
  *
+ * An addressee goes through the phases in addressee.ts: `#childOf` makes it, `#declare` hands it to the supervisor, and
+ * `#stop` or `#dismiss` ends it. `follow` does this once in an event-loop iteration. An event or a call may ask for a child
+ * before that, with the `result` of the user's function for its own step.
+ *
  * LCH1. A bad entry is a problem of its own, and the other entries are started all the same.
  * LCH2. The same array as before is not read again, so a step costs the same among any number of children.
  * LCH3. A child that leaves the list or is replaced first gets the events that wait for it, for up to a second.
@@ -16,17 +20,14 @@ import { textOf } from "../../../../base/mishaps.js";
 import { untilTrue } from "../../ending/shutdown.js";
 import type { NodeRuntime } from "../../runtime.js";
 import { Addressee, moveCalls } from "./addressee.js";
-import { areEqual, isEntryCopy } from "./equal-args.js";
-import { changedIds, EntryFinder, readEntries } from "./list-entries.js";
+import { areEqual } from "./equal-args.js";
+import { EntryFinder, ListReader, type ListResult, readEntries } from "./list-entries.js";
 import type { ListedChild } from "../options.js";
 import { UnstableArgs } from "./unstable-args.js";
 
 const LAST_EVENTS_MS = 1_000;
-/** Equals no result, so that the next one is read. */
-const UNREAD = Symbol("unread");
-
-/** Null while the list is not known. Undefined if there is none, as when the function has failed. */
-export type ListResult = readonly unknown[] | null | undefined;
+/** The decisions by which a child goes on after an end. */
+const REVIVALS: ReadonlySet<string> = new Set(["restarting", "cooling", "started", "adopted"]);
 
 export interface ListedChildrenPort {
   readonly runtime: NodeRuntime;
@@ -37,21 +38,14 @@ export interface ListedChildrenPort {
 }
 
 export class ListedChildren {
-  /** The records that are not declared yet, in the list's order. An id is in both maps while its child is replaced. */
+  /** The addressees that are not declared yet, in the list's order. An id is in both maps while its child is replaced. */
   readonly next = new Map<string, Addressee>();
   readonly declared = new Map<string, Addressee>();
   readonly #port: ListedChildrenPort;
   readonly #unstable: UnstableArgs;
-  /** The last list that was followed, by id. */
-  #entries = new Map<string, ListedChild>();
+  readonly #list = new ListReader();
+  /** The children in the phase `ended`. */
   #endedCount = 0;
-  /** Why entries of the last list are invalid. */
-  #errors: readonly unknown[] = [];
-  #followed: unknown = UNREAD;
-  /** For the latest result that has not been followed. */
-  #finder: EntryFinder | null = null;
-  /** The latest result that `follow` or `glance` has read, and its entries at that time. */
-  #seen: { readonly result: unknown; readonly entries: readonly unknown[] } = { result: null, entries: [] };
 
   constructor(port: ListedChildrenPort) {
     this.#port = port;
@@ -75,7 +69,7 @@ export class ListedChildren {
    */
   addresseeOf(id: string, result: ListResult): Addressee | undefined {
     if (this.next.get(id)?.isRejected === true) return undefined;
-    const entry = this.#find(id, result);
+    const entry = this.#list.find(id, result);
     if (entry !== undefined) return this.#childOf(entry);
     return result === null ? undefined : (this.next.get(id) ?? this.declared.get(id));
   }
@@ -84,22 +78,20 @@ export class ListedChildren {
   changing(id: string, result: ListResult): Addressee | undefined {
     const child = this.addresseeOf(id, result);
     if (child === undefined) return undefined;
-    const isSettled = (child.phase === "declared" || child.phase === "ended") && this.#find(id, result) !== undefined;
+    const isSettled =
+      (child.phase === "declared" || child.phase === "ended") && this.#list.find(id, result) !== undefined;
     return isSettled ? undefined : child;
   }
 
   /** Takes the result for a single step, and looks in it only for the children that have ended (LCH4). */
   glance(result: ListResult): void {
-    if (result === this.#seen.result || !result) return; // LCH2
     const hasEnded = (id: string): boolean => this.declared.get(id)?.phase === "ended";
-    const ids = changedIds(this.#seen.entries, result, hasEnded);
-    this.#seen = { result, entries: result.slice() };
-    for (const id of ids) {
+    for (const id of this.#list.changedIn(result, hasEnded)) {
       const child = this.declared.get(id);
-      if (child?.phase !== "ended" || this.#isFor(child, this.#find(id, result))) continue;
+      if (child?.phase !== "ended" || this.#isFor(child, this.#list.find(id, result))) continue;
       this.#move(child, "removed");
-      this.#entries.delete(id);
-      this.#followed = UNREAD;
+      this.#list.entries.delete(id);
+      this.#list.invalidate();
     }
   }
 
@@ -131,16 +123,13 @@ export class ListedChildren {
     } catch (error) {
       failures.push(error);
     }
-    this.#finder = null;
-    if (result && result !== this.#seen.result) this.#seen = { result, entries: result.slice() };
-    if (result && result !== this.#followed && this.#repeatsFollowed(result)) this.#followed = result;
-    const isNew = result !== this.#followed; // LCH2
+    const isNew = this.#list.read(result); // LCH2
     if (isNew) this.#update(result);
-    const due = [...this.next.values()].filter(({ id }) => this.#entries.has(id) && !this.declared.has(id));
+    const due = [...this.next.values()].filter(({ id }) => this.#list.entries.has(id) && !this.declared.has(id));
     const rejections = due.flatMap((child) => this.#declare(child));
-    if (isNew || due.length > 0) supervision.firstStarts.sort(this.#entries.keys());
+    if (isNew || due.length > 0) supervision.firstStarts.sort(this.#list.entries.keys());
     supervision.startHeld();
-    const errors = [...failures, ...this.#errors, ...rejections];
+    const errors = [...failures, ...this.#list.errors, ...rejections];
     if (errors.length === 1) throw errors[0];
     if (errors.length > 1) throw new AggregateError(errors, `${textOf(errors[0])} (and ${errors.length - 1} more)`);
   }
@@ -158,23 +147,10 @@ export class ListedChildren {
   /** No more entries will be declared, so nothing may wait for one. */
   halt(): void {
     for (const child of Array.from(this.next.values())) this.#dismiss(child);
-    this.#followed = UNREAD;
+    this.#list.invalidate();
   }
 
-  /** A function that maps its context makes a new array at each step, mostly with the same content. */
-  #repeatsFollowed(result: readonly unknown[]): boolean {
-    if (!Array.isArray(this.#followed) || result.length !== this.#entries.size || this.#errors.length > 0) return false;
-    let at = 0;
-    for (const entry of this.#entries.values()) if (!isEntryCopy(entry, result[at++])) return false;
-    return true;
-  }
-
-  #find(id: string, result: ListResult): ListedChild | undefined {
-    if (result === this.#followed || !result) return this.#entries.get(id); // LCH2
-    if (this.#finder?.result !== result) this.#finder = new EntryFinder(result);
-    return this.#finder.find(id);
-  }
-
+  /** Whether the entry stands for this child, and not for a successor. */
   #isFor(child: Addressee, given: ListedChild | undefined): boolean {
     if (given === undefined || child.phase === "removed" || child.phase === "stopping") return false;
     return areEqual(child.entry.args, given.args, this.#isUnstarted(child)); // LCH5
@@ -188,21 +164,21 @@ export class ListedChildren {
     if (former !== undefined && this.#isFor(former, entry)) return former;
     const child = new Addressee(entry);
     this.next.set(child.id, child);
-    this.#followed = UNREAD;
+    this.#list.invalidate();
     if (former !== undefined) this.#dismiss(former);
     return child;
   }
 
+  /** Gives each entry its child, and ends the children that have none. */
   #update(result: ListResult): void {
-    if (result) ({ entries: this.#entries, errors: this.#errors } = readEntries(result));
-    for (const entry of this.#entries.values()) this.#keep(this.#childOf(entry), entry);
-    this.#followed = result;
+    for (const entry of this.#list.entries.values()) this.#keep(this.#childOf(entry), entry);
+    this.#list.followed = result;
     // After null, the next known list decides about the entries that only an earlier step of this iteration has listed.
-    for (const child of Array.from(this.next.values()))
-      if (result !== null && !this.#entries.has(child.id)) this.#dismiss(child);
+    const undeclared = result === null ? [] : Array.from(this.next.values());
+    for (const child of undeclared) if (!this.#list.entries.has(child.id)) this.#dismiss(child);
     for (const child of Array.from(this.declared.values())) {
       const successor = this.next.get(child.id)?.entry;
-      const isKept = successor === undefined && this.#entries.has(child.id);
+      const isKept = successor === undefined && this.#list.entries.has(child.id);
       if (isKept || child.phase === "stopping") continue;
       const isReplaced = successor !== undefined && child.phase !== "removed";
       if (isReplaced) this.#unstable.replaced(child.entry, successor, () => this.#port.repeat(child.id));
@@ -212,12 +188,15 @@ export class ListedChildren {
 
   /** The followed list has this entry for the child. */
   #keep(child: Addressee, entry: ListedChild): void {
-    const next = this.next.get(child.id);
+    const waiting = this.next.get(child.id);
+    const isDeclared = waiting !== child;
+    // Setting it anew puts `next` into the list's order.
     this.next.delete(child.id);
-    if (next === child) this.next.set(child.id, child);
-    else if (next !== undefined) this.#dismiss(next);
+    if (!isDeclared) this.next.set(child.id, child);
+    // An earlier step of this iteration has listed a successor, which the last one has taken back.
+    else if (waiting !== undefined) this.#dismiss(waiting);
     if (!this.#isUnstarted(child)) return;
-    if (next !== child && child.entry.args !== entry.args) this.#port.runtime.owned.setArgs(child.id, entry.args); // LCH5
+    if (isDeclared && child.entry.args !== entry.args) this.#port.runtime.owned.setArgs(child.id, entry.args); // LCH5
     child.entry = entry;
   }
 
@@ -252,6 +231,7 @@ export class ListedChildren {
     }
   }
 
+  /** Rejects the calls that still wait for the child. */
   #dismiss(child: Addressee): void {
     if (this.next.get(child.id) === child) this.next.delete(child.id);
     this.#move(child, "gone");
@@ -268,11 +248,8 @@ export class ListedChildren {
     else if (!mayStop()) await untilTrue(core, mayStop, { deadlineAtMs: () => untilMs, wait: core.wait.bind(core) }); // LCH3
     if (this.has(id)) await owned.supervision.terminate(id);
     this.declared.delete(id);
-    if (!this.#entries.has(id)) this.#unstable.forget(id);
+    if (!this.#list.entries.has(id)) this.#unstable.forget(id);
     this.#dismiss(child);
     this.#port.schedule();
   }
 }
-
-/** The decisions by which a child goes on after an end. */
-const REVIVALS: ReadonlySet<string> = new Set(["restarting", "cooling", "started", "adopted"]);
