@@ -56,6 +56,34 @@ describe("TimingWheel", () => {
     armed.mockRestore();
   });
 
+  it("is not woken by a timeout that is due in a later turn of the wheel", () => {
+    const wheel = new TimingWheel();
+    const fired = arm(wheel, 60_000, 61_000, 62_000);
+    const wakeUpsAtMs = Array.from({ length: 3 }, () => {
+      vi.advanceTimersToNextTimer();
+      return performance.now();
+    });
+    expect([...fired.values()]).toEqual(wakeUpsAtMs);
+  });
+
+  it("sets one native timer for a wake-up, although its callbacks add ever earlier timeouts", () => {
+    const wheel = new TimingWheel();
+    for (const delayMs of [900, 600, 300]) wheel.add(() => arm(wheel, delayMs), 100);
+    const armed = vi.spyOn(globalThis, "setTimeout");
+    vi.advanceTimersToNextTimer();
+    expect(armed.mock.calls.map(([, delayMs]) => delayMs)).toEqual([300]);
+    armed.mockRestore();
+  });
+
+  it("fires a timeout whose slot had an earlier one that was cleared", () => {
+    const wheel = new TimingWheel();
+    const cleared = wheel.add(() => {}, 160);
+    const fired = arm(wheel, 5_280);
+    wheel.remove(cleared);
+    vi.advanceTimersByTime(6_000);
+    expect(fired.get(5_280)).toBe(5_280);
+  });
+
   it("leaves no native timer once everything fired or was cleared", () => {
     const wheel = new TimingWheel();
     const timer = wheel.add(() => {}, 50);

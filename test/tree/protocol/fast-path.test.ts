@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Decoded } from "../../../src/tree/protocol/codec.js";
 import { readCallFrame, writeCallFrame } from "../../../src/tree/protocol/fast-path.js";
-import { TEXT_LENGTH_MAX } from "../../../src/tree/protocol/fields.js";
+import { META_ENTRIES_MAX, TEXT_LENGTH_MAX } from "../../../src/tree/protocol/fields.js";
 import { packFrame, unpackFrame } from "../../../src/tree/protocol/general-path.js";
 import { LAYOUTS } from "../../../src/tree/protocol/layouts.js";
 import type { Message, StatusReport, StatusRequest } from "../../../src/tree/protocol/messages.js";
@@ -46,7 +46,7 @@ describe.each(DIRECTIONS)("a frame of calls, answers and reports going %s", (dir
 });
 
 const CALLS = ["command.run", "command.reply", "status.request", "status.call", "error.command", "complete.command"];
-const REPORTS = ["ack.frame", "status.report", "status.data"];
+const REPORTS = ["ack.frame", "ack.alive", "heartbeat.ack", "status.report", "status.data"];
 const FAST_KINDS = KINDS.filter((kind) => [...CALLS, ...REPORTS].includes(kind));
 
 it("the fast path takes calls, their answers and reports, and no other kind", () => {
@@ -159,6 +159,36 @@ it.each<[string, Partial<StatusRequest>]>([
 ])("both paths write %s alike", (_, fields) => {
   const frame = frameOf({ ...REQUEST, ...fields });
   expect(hex(packFrame(frame))).toBe(hex(writeCallFrame(frame)));
+});
+
+describe("the headers of a call", () => {
+  const withCount = (count: number): object =>
+    Object.fromEntries(Array.from({ length: count }, (_, n) => [`h${n}`, ""]));
+
+  it.each<[string, object]>([
+    ["none", {}],
+    ["the most", withCount(META_ENTRIES_MAX)],
+    ["numbers as names", { b: "1", 7: "2", a: "3" }],
+    ["the names of an object's methods", { constructor: "1", toString: "2", toJSON: "3" }],
+    ["long and foreign strings", { ["ü".repeat(40)]: "😀".repeat(20_000), plain: "x".repeat(300) }],
+  ])("with %s are written and read alike by both paths", (_, meta) => {
+    const request = { ...REQUEST, meta } as StatusRequest;
+    expect(throughFastPath(request)).toStrictEqual(throughGeneralPath(request));
+  });
+
+  it.each<[string, object]>([
+    ["too many", withCount(META_ENTRIES_MAX + 1)],
+    ["a number as a value", { a: 1 }],
+    ["a number as a name", new Map([[1, "a"]])],
+    ["the name __proto__", new Map([["__proto__", "a"]])],
+  ])("with %s are malformed", (_, meta) => {
+    const { type, number } = LAYOUTS["status.request"];
+    const decode = (headers: object): Decoded => {
+      const message = [type, number, 1, "r", "work", Uint8Array.of(1), 100, headers];
+      return decodeByBothPaths(new Uint8Array(packr.pack([1, "s", 0, 0, 0, [message]])), "up");
+    };
+    expect([decode({ a: "b" }).kind, decode(meta).kind]).toEqual(["frame", "malformed"]);
+  });
 });
 
 describe("the general path", () => {

@@ -19,7 +19,7 @@ export function copyOfEvent(event: AnyEventObject): AnyEventObject {
 
 /** Returns a copy and its size. @throws if the event cannot be encoded, or does not fit into a message of `sender` */
 export function measuredCopyOf(given: AnyEventObject, sender?: NodeCore): { event: AnyEventObject; bytes: number } {
-  const small = copyIfSmall(given, SMALL_EVENT_BYTES);
+  const small = copyIfSmall(given, SMALL_EVENT_BYTES, true);
   if (small !== undefined) return { event: small, bytes: SMALL_EVENT_BYTES };
   const encoded = encodeEvent(given);
   sender?.fitting(encoded);

@@ -3,7 +3,10 @@ import type { AnyEventObject } from "xstate";
 import { claimBytesOf } from "../../../statechart/sender-claims.js";
 import type { Addressee } from "../listed/addressee.js";
 
-const EVENTS_MAX = 10_000;
+/** As many as `BYTES_MAX` admits of plain JSON. The bytes alone do not bound the heap: a date takes ten times its size. */
+const EVENTS_MAX = 131_072;
+/** The bound from a call that has missed the target until the target's next answer. */
+const AWAY_EVENTS_MAX = 10_000;
 const BYTES_MAX = 64 * 1_024 * 1_024;
 const BATCH_EVENTS_MAX = 256;
 
@@ -32,12 +35,13 @@ export class EventQueue {
   /** Why it was away last; empty once it has answered. */
   whyAway = "";
   readonly #events: QueuedEvent[] = [];
-  readonly #eventsMax: number;
+  /** False if only the bytes are bounded. */
+  readonly #isCounted: boolean;
   #bytes = 0;
 
-  constructor(path: string, eventsMax = EVENTS_MAX) {
+  constructor(path: string, isCounted: boolean) {
     this.path = path;
-    this.#eventsMax = eventsMax;
+    this.#isCounted = isCounted;
   }
 
   get size(): number {
@@ -56,6 +60,11 @@ export class EventQueue {
   /** The addressee of the oldest event. */
   get addressee(): Addressee | undefined {
     return this.#events[0]?.addressee;
+  }
+
+  get #eventsMax(): number {
+    if (!this.#isCounted) return Infinity;
+    return this.misses > 0 ? AWAY_EVENTS_MAX : EVENTS_MAX;
   }
 
   /** Returns false if the queue is full. */
@@ -92,7 +101,15 @@ export class EventQueue {
 
   /** Removes the oldest events, and returns them. */
   take(count: number): readonly QueuedEvent[] {
-    const taken = this.#events.splice(0, count);
+    return this.#release(this.#events.splice(0, count));
+  }
+
+  /** Removes the newest events as far as they exceed the bound, and returns them. */
+  takeSurplus(): readonly QueuedEvent[] {
+    return this.#release(this.#events.splice(this.#eventsMax));
+  }
+
+  #release(taken: readonly QueuedEvent[]): readonly QueuedEvent[] {
     for (const { bytes, addressee } of taken) {
       this.#bytes -= bytes;
       if (addressee !== undefined) addressee.eventCount--;

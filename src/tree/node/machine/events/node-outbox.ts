@@ -47,10 +47,9 @@ class ActorsOutbox {
     return id !== root && runtimeOf(this.#node).owned.isSingleton(id) ? `${root}.${target}` : target;
   }
 
-  /** A hundred thousand actors may send to one node at once, so only the bytes are bounded. */
   #newOutbox(): Outbox {
     const projections = machineHostOf(this.#node)?.projections ?? null;
-    return new Outbox(runtimeOf(this.#node), projections, { eventsMax: Infinity, isForActors: true });
+    return new Outbox(runtimeOf(this.#node), projections, { isForActors: true });
   }
 
   #close(): void {

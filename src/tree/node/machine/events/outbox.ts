@@ -17,6 +17,7 @@ import { exponentialDelayMs } from "../../../../../machines/state/exponential-de
 import { runDetached } from "../../../../base/async-context.js";
 import { WrongStateError } from "../../../../base/errors.js";
 import { codeOf, propertyOf, textOf } from "../../../../base/mishaps.js";
+import { onAbort } from "../../../../base/shared-listeners.js";
 import { userCodeObserver } from "../../../../base/user-code-observer.js";
 import {
   MACHINE_SEND,
@@ -49,8 +50,6 @@ const TO_ANY_NODE = { [ONE_WAY]: "" };
 const AWAY: ReadonlySet<string> = new Set(["UNAVAILABLE", "NOT_READY", "DRAINING", "OVERLOADED", "DEADLINE_EXCEEDED"]);
 
 interface OutboxOptions {
-  /** For each target. */
-  readonly eventsMax?: number;
   /** Whether the events come from the node's actors, and not from its own machine. */
   readonly isForActors?: boolean;
   readonly probe?: MachineProbe | undefined;
@@ -82,6 +81,8 @@ export class Outbox {
     this.#projections = projections;
     this.#dropped = new DroppedEvents(runtime, () => this.#isOrderlyStop());
     this.#parentPath = runtime.core.parentPath ?? "";
+    // Otherwise each call would add a listener to the signal, and remove it again.
+    onAbort(this.#end.signal, () => {});
   }
 
   get isEmpty(): boolean {
@@ -163,7 +164,7 @@ export class Outbox {
 
   #enqueue(path: string, queued: QueuedEvent): void {
     const queue = this.#queues.get(path) ?? this.#open(path);
-    if (!queue.add(queued)) this.#dropped.add(path, [queued], `${queue.size} events wait for that node already`);
+    if (!queue.add(queued)) this.#dropped.add(path, [queued], whyFull(queue));
     const listed = this.#projections?.calls;
     if (!listed || queued.addressee !== undefined || this.#childTowards(path) === "") return;
     this.#unaddressed.add(queue);
@@ -179,7 +180,8 @@ export class Outbox {
 
   /** The events of one step travel together, and not as a part of the call that has caused them. */
   #open(path: string): EventQueue {
-    const queue = new EventQueue(path, this.#options.eventsMax);
+    // A hundred thousand actors may send to one node at once, so only their bytes are bounded.
+    const queue = new EventQueue(path, this.#options.isForActors !== true);
     this.#queues.set(path, queue);
     this.#unsent.push(queue);
     if (this.#unsent.length === 1) this.#core.options.clock.defer(() => runDetached(() => this.#sendUnsent()));
@@ -197,8 +199,9 @@ export class Outbox {
 
   /** `heldCount` is the number of events in a call that a test has held until now. */
   #sendNext(queue: EventQueue, heldCount?: number): void {
+    if (queue.size === 0) return this.#remove(queue);
     // The step that has sent an event may also have listed its target.
-    if (queue.size > 0) this.#projections?.flush();
+    this.#projections?.flush();
     this.#dropExpired(queue);
     this.#dropped.add(queue.path, queue.takeOrphaned(), "the child that it was sent to is no longer listed"); // MOB8
     if (queue.size === 0) return this.#remove(queue);
@@ -297,12 +300,18 @@ export class Outbox {
     else this.#dropExpired(queue);
     if (queue.size === 0) return this.#remove(queue);
     queue.misses++;
+    const surplus = queue.takeSurplus();
+    this.#dropped.add(queue.path, surplus, whyFull(queue));
     core.wait(() => this.#sendNext(queue), exponentialDelayMs(RETRY_MIN_MS, RETRY_MAX_MS, queue.misses));
   }
 }
 
 function sendersOf(batch: readonly QueuedEvent[]): string {
   return JSON.stringify(batch.map(({ actor }) => actor ?? null));
+}
+
+function whyFull({ size }: EventQueue): string {
+  return `${size} events wait for that node already`;
 }
 
 function isAway(error: unknown): boolean {
