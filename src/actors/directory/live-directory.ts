@@ -19,7 +19,7 @@ import type { OpenLink } from "../../tree/node/children/pool-entrance.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { deathEvidenceOf } from "../../tree/node/core/death-evidence.js";
 import { type ExpectedReplicas, onExpectedReplicas } from "../../tree/node/core/expected-replicas.js";
-import { lastReconnectionMs, noteLateness } from "../../tree/node/core/outages.js";
+import { noteLateness } from "../../tree/node/core/outages.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import {
   FIND_LIVE,
@@ -188,7 +188,7 @@ class LiveDirectory implements ListedReplicaPort {
 
   /** Asks all replicas to report after an outage, and waits for them as long as a new root does (LD5). */
   #callRoll(): void {
-    const reconnectedAtMs = lastReconnectionMs(this.core);
+    const { reconnectedAtMs } = this.core;
     if (reconnectedAtMs === undefined) return;
     const leftMs = reconnectedAtMs + rebuildMsOf(this.core) - this.core.now();
     if (leftMs > 0 && this.rollCall === reconnectedAtMs) return;

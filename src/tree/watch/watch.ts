@@ -13,7 +13,7 @@ import { decodeEndNotice } from "../protocol/end-notice.js";
 import type { Message, UnknownMessage } from "../protocol/messages.js";
 import { assertPath, parentPath } from "../protocol/path.js";
 import { broadcastSubject, endSubject, upSubject } from "../protocol/subjects.js";
-import { runsLocally } from "../transport/local-paths.js";
+import { runsLocally } from "../transport/thread-nodes.js";
 import { assertTransport, type MessageListener, type Subscription, type Transport } from "../transport/transport.js";
 import { EventStream } from "../../base/event-stream.js";
 import { abortSignal, delay, flag, known, record, withMethods } from "../../base/option-checks.js";

@@ -21,8 +21,6 @@ export interface AbortedHandler extends AwaitedHandler {
   readonly release: () => void;
 }
 
-const nodeEndListeners = new WeakMap<NodeCore, Set<() => void>>();
-
 /** Call the returned function when the handler ends. */
 export function followAborted(node: EndingNode | undefined, handler: AbortedHandler): () => void {
   const core = node && coreOf(node);
@@ -61,12 +59,11 @@ export function afterGrace({ options: { clock } }: NodeCore, graceMs: number, ab
 }
 
 function listenersOf(node: EndingNode, core: NodeCore): Set<() => void> {
-  const known = nodeEndListeners.get(core);
-  if (known !== undefined) return known;
+  if (core.abortedHandlers !== null) return core.abortedHandlers;
   const listeners = new Set<() => void>();
-  nodeEndListeners.set(core, listeners);
+  core.abortedHandlers = listeners;
   void node.ended.then(() => {
-    nodeEndListeners.delete(core);
+    core.abortedHandlers = null;
     return listeners.forEach((listener) => listener());
   });
   return listeners;

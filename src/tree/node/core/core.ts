@@ -8,6 +8,7 @@ import { improve, worsen } from "../../../../machines/node/local-health.js";
 import { LostAnswers } from "../../calls/lost-answers.js";
 import { PayloadTooLargeError } from "../../../base/errors.js";
 import { codeOf, surface, textOf, toError } from "../../../base/mishaps.js";
+import type { RateLimit } from "../../../base/time/rate-limit.js";
 import { OwnCalls } from "./own-calls.js";
 import { userCodeObserver } from "../../../base/user-code-observer.js";
 import { encodeFrame, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
@@ -93,6 +94,8 @@ export class NodeCore {
   readonly emitter: NodeEmitter;
   /** Null before the start, and where the transport carries all sessions. */
   localSessions: LocalSessions | null = null;
+  /** Its supervisor was among the nodes of `localSessions` when it started. */
+  hasLocalSupervisor = false;
   lastEvents: readonly KeptEvent[] | null = null;
   /** Lifeguard's score of our own troubles, 0 to 7. */
   localHealth = 0;
@@ -110,6 +113,8 @@ export class NodeCore {
   whyFailed: string | null = null;
   /** Since when the transport is disconnected, as far as this node was told; null while it is not. */
   disconnectedAtMs: number | null = null;
+  /** When a root's latest outage ended, for its directory of live actors (LD5). */
+  reconnectedAtMs: number | undefined;
   /** The node leaves: a neighbour that is not there is not waited for any more. */
   isLeaving = false;
   /** Its machine has crashed, and the node will fail and end once the last answers are out. */
@@ -126,6 +131,10 @@ export class NodeCore {
   guard: NodeCore | null = null;
   /** Null until a session ends with messages in flight. */
   lostAnswers: LostAnswers | null = null;
+  /** Null until the node logs a rejection. */
+  rejectionLogLimit: RateLimit | null = null;
+  /** For each aborted handler that still runs, what the node's end calls. Null until there is one. */
+  abortedHandlers: Set<() => void> | null = null;
   #ownCalls: OwnCalls | null = null;
   #dropped: Map<string, number> | null = null;
   #logged: Set<string> | null = null;

@@ -14,56 +14,48 @@ import type { Clock } from "../../../base/time/clock.js";
 import { lastToken, parentPath } from "../../protocol/path.js";
 import { memoryTransport } from "../../transport/memory.js";
 import { isOwn } from "../../transport/own-transports.js";
+import type { ThreadNode, ThreadNodes } from "../../transport/thread-nodes.js";
 import type { LetterListener, Route, Subscription, Transport } from "../../transport/transport.js";
 import { SignTimers } from "./sign-timers.js";
 
 /** A running node. */
-export interface LocalNode {
-  readonly core: { readonly path: string; readonly boot: string };
+interface LocalNode {
+  readonly core: ThreadNode["core"] & { readonly localSessions: LocalSessions | null; hasLocalSupervisor: boolean };
   readonly owned: { owns(id: string): boolean };
   readonly children: { listenLocally(): void };
 }
 
+/** Also has the nodes of other transports. */
+type LocalNodes = ThreadNodes<LocalNode>;
+
 export class LocalSessions {
   readonly signTimers: SignTimers;
   readonly #broker: Required<Pick<Transport, "route" | "collect">>;
-  readonly #byPath = new Map<string, LocalNode>();
-  /** By the boot id of each running node: whether its supervisor was here at its start. */
-  readonly #isSupervised = new Map<string, boolean>();
+  readonly #nodes: LocalNodes;
+  readonly #isOurs = ({ core }: LocalNode): boolean => core.localSessions === this;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, nodes: LocalNodes) {
     // Senders check sizes against the server's limit, which can change.
     this.#broker = memoryTransport({ clock, maxPayloadBytes: Number.MAX_SAFE_INTEGER }) as Required<Transport>;
     this.signTimers = new SignTimers(clock);
+    this.#nodes = nodes;
   }
 
   /** Call it before the node listens. */
-  add(node: LocalNode): void {
-    const { path, boot } = node.core;
-    const supervisor = this.#supervisorOf(path);
-    supervisor?.children.listenLocally();
-    this.#isSupervised.set(boot, supervisor !== undefined);
-    this.#byPath.set(path, node);
-  }
-
-  delete(node: LocalNode): void {
-    const { path, boot } = node.core;
-    this.#isSupervised.delete(boot);
-    if (this.#byPath.get(path) === node) this.#byPath.delete(path);
+  meetSupervisor({ core }: LocalNode): void {
+    const parent = this.#nodes.at(parentPath(core.path) ?? "").findLast(this.#isOurs);
+    if (parent?.owned.owns(lastToken(core.path)) !== true) return;
+    parent.children.listenLocally();
+    core.hasLocalSupervisor = true;
   }
 
   has(boot: string): boolean {
-    return this.#isSupervised.has(boot);
+    return this.#nodes.withBoot(boot).some(this.#isOurs);
   }
 
   /** Whether that node runs, and listens here to its parent. */
   hasChild(boot: string): boolean {
-    return this.#isSupervised.get(boot) === true;
-  }
-
-  #supervisorOf(path: string): LocalNode | undefined {
-    const parent = this.#byPath.get(parentPath(path) ?? "");
-    return parent?.owned.owns(lastToken(path)) === true ? parent : undefined;
+    return this.#nodes.withBoot(boot).findLast(this.#isOurs)?.core.hasLocalSupervisor === true;
   }
 
   route(subject: string): Route {
@@ -78,10 +70,10 @@ export class LocalSessions {
 const byTransport = new WeakMap<Transport, WeakMap<Clock, LocalSessions>>();
 
 /** Null for a user's transport (LOS1), and for one that never leaves the thread. */
-export function localSessionsOf(transport: Transport, clock: Clock): LocalSessions | null {
+export function localSessionsOf(transport: Transport, clock: Clock, nodes: LocalNodes): LocalSessions | null {
   if (transport.locals !== undefined || !isOwn(transport)) return null;
   const byClock = byTransport.get(transport) ?? new WeakMap<Clock, LocalSessions>();
-  const sessions = byClock.get(clock) ?? new LocalSessions(clock);
+  const sessions = byClock.get(clock) ?? new LocalSessions(clock, nodes);
   byClock.set(clock, sessions);
   byTransport.set(transport, byClock);
   return sessions;

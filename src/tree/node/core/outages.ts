@@ -4,18 +4,12 @@ import type { NodeCore } from "./core.js";
 /** A longer stall of the root may have outlasted the wait of a `start`. */
 const STALL_MAX_MS = 1_000;
 
-const reconnections = new WeakMap<NodeCore, number>();
-
 /** Tells a node that its transport is connected again. Only a root takes note. */
 export function noteReconnection(core: NodeCore): void {
-  if (core.parentPath === null) reconnections.set(core, core.now());
+  if (core.parentPath === null) core.reconnectedAtMs = core.now();
 }
 
 /** Tells a node that its heartbeat is late. A long stall is an outage. */
 export function noteLateness(core: NodeCore, latenessMs: number): void {
   if (latenessMs > STALL_MAX_MS) noteReconnection(core);
-}
-
-export function lastReconnectionMs(core: NodeCore): number | undefined {
-  return reconnections.get(core);
 }

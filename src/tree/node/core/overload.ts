@@ -23,7 +23,6 @@ const INTERVAL_MS = 60_000;
 const LOSSES_MIN = 5;
 
 const lossesByCore = new WeakMap<NodeCore, Losses>();
-const rejectionsByCore = new WeakMap<NodeCore, RateLimit>();
 
 /** Notes a call that was skipped, found its queue full, or timed out because it had waited. */
 export function noteOverload(core: NodeCore, overload: Overload): void {
@@ -60,9 +59,8 @@ export function describeOverload({ target, name }: Overload): string {
 
 /** Keeps a flood of rejections out of the log: returns false for each key once a minute. */
 export function isRepeatedRejection(core: NodeCore, key: string): boolean {
-  const limit = rejectionsByCore.get(core) ?? new RateLimit(core.options.clock, INTERVAL_MS);
-  rejectionsByCore.set(core, limit);
-  return !limit.allows(key);
+  core.rejectionLogLimit ??= new RateLimit(core.options.clock, INTERVAL_MS);
+  return !core.rejectionLogLimit.allows(key);
 }
 
 function recentLosses(core: NodeCore): Losses | undefined {

@@ -1,22 +1,22 @@
 /**
- * Makes a node obey the self-lease of its ancestor. A parent in the same thread stalls together with its child, and
- * confirms that child at once, although both may have been replaced.
+ * Holds back a node's work while its process may have been replaced. A node normally asks its parent about that
+ * (lease.ts). But a parent in the same thread stalls together with its child, and would confirm the child at once. So
+ * the child obeys the lease of its _head_: its highest ancestor in this thread, or the node itself if it has none.
  *
- * A node's _chain_ is the node and its ancestors in this thread. The _head_ is the highest of them.
+ * `permits`, `permitsRelay` and `permitsDocument` decide. What they hold back is tried again at `resume`.
  *
  * LSC1. A node starts a handler only while its head's lease is valid, and none once the head was fenced.
  * LSC2. A root or an autonomous node is always a head, and its stalls hold up no descendant.
  * LSC3. No other process takes a replica's path, so calls between the nodes of its subtree need no lease of the replica.
- * LSC4. A node stays in its chain when its session ends, because it may still have old calls.
+ * LSC4. A node keeps its head when its session ends, because it may still have old calls.
  * LSC5. A supervised child in another thread or process cannot ask the head, so its supervisor holds back the commands
- *      that it relays to that child.
+ *       that it relays to that child.
  * LSC6. While a head has no parent, calls between the nodes of its subtree go on, also after a stall. They wait only if
- *      both the head and the called node have the policy `pause`.
+ *       both the head and the called node have the policy `pause`.
  * LSC7. Local sessions outlast an outage, in which the head may be replaced. Calls between the nodes of its subtree then
- *      go on only if both the head and the called node have the policy `continue`.
+ *       go on only if both the head and the called node have the policy `continue`.
  * LSC8. Documents within the subtree wait in such an outage only if the head has another policy, and can be replaced.
  */
-import type { Clock } from "../../../base/time/clock.js";
 import type { Call } from "../../calls/call.js";
 import { pathBelow } from "../../protocol/path.js";
 import type { NodeCore } from "../core/core.js";
@@ -25,78 +25,86 @@ import type { Lease } from "./lease.js";
 export interface LeaseChainPort {
   readonly core: NodeCore;
   readonly lease: Lease;
+  readonly leaseChain: LeaseChain;
+  readonly threadNodes: { withBoot(boot: string): readonly LeaseChainPort[] };
   readonly owned: { has(id: string): boolean };
   readonly pulse: { latenessMs(nowMs: number): number };
   readonly work: { resume(): void };
 }
 
+/**
+ * - `unconfirmed`: the head has stalled, and its parent has not answered since.
+ * - `paused`: the head has no parent, and its policy is `pause`.
+ * - `revoked`: the head has ended, and another process has or may have its path.
+ */
+type HeadState = "valid" | "unconfirmed" | "paused" | "revoked";
+
+/** Whose calls may start: those of all callers, of the nodes in the head's subtree, or none. */
+type Admitted = "all" | "subtree" | "none";
+
 /** The calls of so many unconfirmed stalls in a row may wait to be relayed. */
 const STALLS_MAX = 4;
 
-/** The running nodes of this thread, by boot id. Simulated processes share a thread, but each has its own clock. */
-const runningByClock = new WeakMap<Clock, Map<string, LeaseChain>>();
-
 export class LeaseChain {
-  readonly #port: LeaseChainPort;
+  readonly #node: LeaseChainPort;
   /** Null for a head. */
   #parent: LeaseChain | null = null;
-  /** The children that hold handlers back, or whose descendants do. */
-  #waiting: Set<LeaseChain> | null = null;
-  /** The commands that wait to be relayed, in their order (LSC5), and a document that waits (LSC8). */
-  #relays: Set<() => void> | null = null;
-  /** The node has ended, and another process has or may have its path. */
+  /** The children that hold work back, or whose descendants do. */
+  #waitingChildren: Set<LeaseChain> | null = null;
+  /** The callbacks of `whenResumed`, in their order. */
+  #callbacks: Set<() => void> | null = null;
   #isRevoked = false;
   /** A call waits because of LSC7. */
   #holdsForOutage = false;
 
-  constructor(port: LeaseChainPort) {
-    this.#port = port;
-  }
-
-  /** Whether some calls may start while earlier ones wait for the head's lease (LSC3, LSC6, LSC7). */
-  get allowsOvertaking(): boolean {
-    if (this.#holdsForOutage) return true;
-    if (this.#parent === null || this.#parent.#waiting === null) return false;
-    const { core, lease } = this.#head().#port;
-    return core.options.supervision.isOfReplica || lease.isOrphaned;
-  }
-
-  /** Lets the node's children in this thread find it. */
-  open(): void {
-    const { boot, options } = this.#port.core;
-    const running = runningByClock.get(options.clock) ?? new Map<string, LeaseChain>();
-    runningByClock.set(options.clock, running);
-    running.set(boot, this);
-  }
-
-  /** The core of a child whose session is within this thread. It knows what is not worth a report. */
-  coreOf(child: { readonly isLocal: boolean; readonly isOpen: boolean; readonly boot: string }): NodeCore | undefined {
-    if (!child.isLocal || !child.isOpen) return undefined;
-    const chain = runningByClock.get(this.#port.core.options.clock)?.get(child.boot);
-    return chain && chain.#port.core;
+  constructor(node: LeaseChainPort) {
+    this.#node = node;
   }
 
   /** Call it when the parent with this boot id has opened a session (LSC4). */
   follow(parentBoot: string): void {
-    const { core } = this.#port;
-    const parent = core.isAutonomous ? undefined : runningByClock.get(core.options.clock)?.get(parentBoot); // LSC2
+    const { core, threadNodes } = this.#node;
+    const parent = threadNodes.withBoot(parentBoot).at(-1);
+    const isHead = core.isAutonomous || parent?.core.path !== core.parentPath; // LSC2
     this.#stopWaiting();
-    this.#parent = parent !== undefined && parent.#port.core.path === core.parentPath ? parent : null;
+    this.#parent = isHead ? null : parent.leaseChain;
   }
 
-  /** Whether the head lets this call start now. If not, work is resumed once that may have changed. */
+  /** Whether this call's handler may start now. If not, the node's work is resumed once that may have changed. */
   permits(call: Call, nowMs: number): boolean {
-    if (this.#waitsForServer(call)) this.#holdsForOutage = true;
-    else if (this.#parent === null || this.#headPermits(call, nowMs)) return true;
+    const waitsForServer = this.#waitsForServer(call);
+    // A head has checked its own lease already.
+    if (!waitsForServer && (this.#parent === null || this.#headPermits(call, nowMs))) return true;
+    if (waitsForServer) this.#holdsForOutage = true;
     this.#wait();
     return false;
   }
 
   /** Whether a command of the parent may be relayed to this child now (LSC5). */
   permitsRelay(call: Call, child: { readonly id: string; readonly boot: string }): boolean {
-    const { core, owned } = this.#port;
+    const { core, owned, threadNodes } = this.#node;
     if (!owned.has(child.id) || this.#headPermits(call, core.now())) return true;
-    return runningByClock.get(core.options.clock)?.has(child.boot) === true;
+    // A child in this thread asks the head itself.
+    return threadNodes.withBoot(child.boot).length > 0;
+  }
+
+  /** Whether the node may take a document of its parent now (LSC8). */
+  permitsDocument(): boolean {
+    if (this.#node.core.localSessions === null || this.#parent === null) return true;
+    const head = this.#head();
+    const { core, lease } = head.#node;
+    const isReplaceable = !core.takesOwnEpoch && !this.#isInReplica;
+    if (!isReplaceable || core.options.onOrphaned === "continue") return true;
+    if (head.#isRevoked) return false;
+    return core.isOver || !lease.checkCutOff();
+  }
+
+  /** Whether some calls may start while earlier ones wait (LSC3, LSC6, LSC7). */
+  get allowsOvertaking(): boolean {
+    if (this.#holdsForOutage) return true;
+    if (this.#parent === null || this.#parent.#waitingChildren === null) return false;
+    const { core, lease } = this.#head().#node;
+    return core.options.supervision.isOfReplica || lease.isOrphaned;
   }
 
   /**
@@ -104,40 +112,30 @@ export class LeaseChain {
    * allows. Each stall gives it new credit, so stalls that follow each other without a confirmation need a limit too.
    */
   relaysMax(call: Call): number {
-    const { queueMax } = this.#port.core.options;
-    if (!this.#isFromOutside(call)) return queueMax;
-    const head = this.#head().#port.core.options;
+    const { queueMax } = this.#node.core.options;
+    if (this.#isFromSubtree(call)) return queueMax;
+    const head = this.#head().#node.core.options;
     return Math.max(queueMax, STALLS_MAX * (head.concurrency + head.queueMax));
   }
 
-  /** Whether the node may take a document of its parent now (LSC8). */
-  permitsDocument(): boolean {
-    if (this.#port.core.localSessions === null || this.#parent === null) return true;
-    const head = this.#head();
-    const { core, lease } = head.#port;
-    if (core.options.onOrphaned === "continue" || core.takesOwnEpoch || this.#isInReplica) return true;
-    if (head.#isRevoked) return false;
-    return core.isOver || !lease.checkCutOff();
-  }
-
   /** Calls back once, when `permitsRelay` or `permitsDocument` may have changed. Returns the function that cancels it. */
-  whenResumed(relay: () => void): () => void {
-    const relays = (this.#relays ??= new Set());
-    relays.add(relay);
+  whenResumed(callback: () => void): () => void {
+    const callbacks = (this.#callbacks ??= new Set());
+    callbacks.add(callback);
     this.#wait();
-    return () => void relays.delete(relay);
+    return () => void callbacks.delete(callback);
   }
 
-  /** Asks again whether the handlers of this node, and those that wait below it, may start. */
+  /** Tries again all that waits at this node and below it. */
   resume(): void {
-    const waiting = this.#waiting;
-    const relays = this.#relays;
-    this.#waiting = null;
-    this.#relays = null;
+    const children = this.#waitingChildren;
+    const callbacks = this.#callbacks;
+    this.#waitingChildren = null;
+    this.#callbacks = null;
     this.#holdsForOutage = false;
-    if (relays !== null) for (const relay of relays) relay();
-    this.#port.work.resume();
-    if (waiting !== null) for (const child of waiting) child.resume();
+    for (const callback of callbacks ?? []) callback();
+    this.#node.work.resume();
+    for (const child of children ?? []) child.resume();
   }
 
   /** Call it before a fenced node ends its calls: its descendants start nothing from now on (LSC1). */
@@ -147,10 +145,8 @@ export class LeaseChain {
 
   /** The node has ended. If it was still waiting for its parent's confirmation, that never comes. */
   close(): void {
-    const { core, lease } = this.#port;
-    runningByClock.get(core.options.clock)?.delete(core.boot);
-    if (lease.isUnconfirmed) this.revoke();
-    if (this.#waiting === null) this.#stopWaiting();
+    if (this.#node.lease.isUnconfirmed) this.revoke();
+    if (this.#waitingChildren === null) this.#stopWaiting();
     else this.resume();
   }
 
@@ -158,61 +154,66 @@ export class LeaseChain {
     return this.#parent === null ? this : this.#parent.#head();
   }
 
-  /** The replica that also runs the root is not the head of its chain. */
+  /** Looks at each ancestor, because the replica that also runs the root is not a head. */
   get #isInReplica(): boolean {
-    return this.#port.core.options.supervision.isOfReplica || (this.#parent !== null && this.#parent.#isInReplica);
-  }
-
-  /** LSC7 */
-  #waitsForServer(call: Call): boolean {
-    const own = this.#port.core;
-    if (own.localSessions === null) return false;
-    const { core, lease } = this.#head().#port;
-    if (core.options.onOrphaned === "continue" && own.options.onOrphaned === "continue") return false;
-    if (core.isOver || this.#isInReplica) return false; // LSC3
-    const caller = this.#callerOf(call);
-    if (caller === null || caller === own.path || pathBelow(core.path, caller) === null) return false;
-    return lease.checkCutOff();
-  }
-
-  /** Whether the call has come through the head's parent. */
-  #isFromOutside(call: Call): boolean {
-    const caller = this.#callerOf(call);
-    return caller === null || pathBelow(this.#head().#port.core.path, caller) === null;
-  }
-
-  #callerOf({ origin }: Call): string | null {
-    return origin === null ? this.#port.core.commander : origin.caller;
+    if (this.#node.core.options.supervision.isOfReplica) return true;
+    return this.#parent !== null && this.#parent.#isInReplica;
   }
 
   #headPermits(call: Call, nowMs: number): boolean {
     const head = this.#head();
-    if (head.#isValidForDescendants(nowMs)) return true;
-    if (head.#isRevoked) return false;
-    const { core, lease } = head.#port;
-    const pauses = core.options.onOrphaned === "pause" && this.#port.core.options.onOrphaned === "pause";
-    if (!pauses && !lease.isUnconfirmed) return true; // LSC6
-    if (this.#isFromOutside(call)) return false;
-    return core.options.supervision.isOfReplica || (lease.isOrphaned && !pauses); // LSC3, LSC6
+    const admitted = admittedCallers(head.#stateAsHead(nowMs), head.#node, this.#node);
+    return admitted === "all" || (admitted === "subtree" && this.#isFromSubtree(call));
   }
 
-  #isValidForDescendants(nowMs: number): boolean {
-    const { core, lease, pulse } = this.#port;
-    if (core.options.autonomous || lease.isOfRoot) return true; // LSC2
-    if (this.#isRevoked) return false; // LSC1
-    return core.isOver || lease.isValid(pulse.latenessMs(nowMs));
+  #stateAsHead(nowMs: number): HeadState {
+    const { core, lease, pulse } = this.#node;
+    if (core.options.autonomous || lease.isOfRoot) return "valid"; // LSC2
+    if (this.#isRevoked) return "revoked";
+    if (core.isOver || lease.isValid(pulse.latenessMs(nowMs))) return "valid";
+    return lease.isUnconfirmed ? "unconfirmed" : "paused";
   }
 
-  /** Each ancestor passes the news on, because any of them may become the head. */
+  /** Whether a call from another node of the subtree must wait for the end of an outage (LSC7). */
+  #waitsForServer(call: Call): boolean {
+    const own = this.#node.core;
+    if (own.localSessions === null) return false;
+    const { core: head, lease } = this.#head().#node;
+    if (head.options.onOrphaned === "continue" && own.options.onOrphaned === "continue") return false;
+    if (head.isOver || this.#isInReplica) return false; // LSC3
+    if (!this.#isFromSubtree(call) || this.#callerOf(call) === own.path) return false;
+    return lease.checkCutOff();
+  }
+
+  /** False for a call that has come through the head's parent. */
+  #isFromSubtree(call: Call): boolean {
+    const caller = this.#callerOf(call);
+    return caller !== null && pathBelow(this.#head().#node.core.path, caller) !== null;
+  }
+
+  #callerOf({ origin }: Call): string | null {
+    return origin === null ? this.#node.core.commander : origin.caller;
+  }
+
+  /** Joins the waiting children of each ancestor, because any of them may become the head. */
   #wait(): void {
     const parent = this.#parent;
     if (parent === null) return;
-    parent.#waiting ??= new Set();
-    parent.#waiting.add(this);
+    parent.#waitingChildren ??= new Set();
+    parent.#waitingChildren.add(this);
     parent.#wait();
   }
 
   #stopWaiting(): void {
-    if (this.#parent !== null) this.#parent.#waiting?.delete(this);
+    if (this.#parent !== null) this.#parent.#waitingChildren?.delete(this);
   }
+}
+
+function admittedCallers(state: HeadState, head: LeaseChainPort, called: LeaseChainPort): Admitted {
+  if (state === "valid") return "all";
+  if (state === "revoked") return "none"; // LSC1
+  const bothPause = head.core.options.onOrphaned === "pause" && called.core.options.onOrphaned === "pause";
+  if (state === "paused" && !bothPause) return "all"; // LSC6
+  if (head.core.options.supervision.isOfReplica) return "subtree"; // LSC3
+  return head.lease.isOrphaned && !bothPause ? "subtree" : "none"; // LSC6
 }

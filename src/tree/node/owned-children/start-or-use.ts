@@ -25,7 +25,7 @@ export interface StartOrUsePort {
   readonly core: NodeCore;
   readonly children: Children;
   readonly owned: OwnedChildren;
-  readonly leaseChain: { coreOf(link: ChildLink): NodeCore | undefined };
+  readonly threadNodes: { coreOf(link: ChildLink): NodeCore | undefined };
   /** Whether starting a child means something: the node runs and is not stopping. */
   readonly isRunning: boolean;
 }
@@ -110,8 +110,8 @@ async function assertNotCrashed({ port, operations, deadline }: StartOrUse, link
 }
 
 /** A crash is reported only later, unless it was in the first step. A child in this thread can be asked. */
-function hasCrashed({ leaseChain }: StartOrUsePort, link: ChildLink): boolean {
-  if (leaseChain.coreOf(link)?.hasCrashed === true) return true;
+function hasCrashed({ threadNodes }: StartOrUsePort, link: ChildLink): boolean {
+  if (threadNodes.coreOf(link)?.hasCrashed === true) return true;
   return link.hasReported && ((link.report?.reasons ?? 0) & REASON_FIRST_STEP) !== 0;
 }
 
@@ -119,7 +119,7 @@ function hasCrashed({ leaseChain }: StartOrUsePort, link: ChildLink): boolean {
 function willEnd(port: StartOrUsePort, link: ChildLink): boolean {
   if (link.hasFinished || hasCrashed(port, link)) return true;
   // The stop of an idle child is reported only later.
-  if (port.leaseChain.coreOf(link)?.isLeaving === true) return true;
+  if (port.threadNodes.coreOf(link)?.isLeaving === true) return true;
   const { report } = link;
   if (report === null || !link.hasReported) return false;
   return STATES[report.state] === "FAILED" || (report.reasons & REASON_LEAVING) !== 0;
