@@ -25,8 +25,12 @@ export async function expectReadmeExampleToRun(project: string): Promise<void> {
   await expect(run("--test", "pump.test.mts")).rejects.toMatchObject({
     stdout: expect.stringContaining("fails on this path"),
   });
-  expect(await run("order.mts")).toEqual({ stdout: "unpaid\n", stderr: "" });
-  expect(await run("order.mts")).toEqual({ stdout: "paid\n", stderr: "" });
+  await expect(run("replay.mts")).rejects.toMatchObject({ stderr: expect.stringMatching(/TypeError.*replay\.mts:6/s) });
+  const replay = join(project, "replay.mts");
+  const fixed =
+    'createMachine({ on: { pay: { actions: assign(({ event }) => ({ cents: event["items"][0]?.cents })) } } })';
+  await writeFile(replay, (await readFile(replay, "utf8")).replace("replayCrash(till", `replayCrash(${fixed}`));
+  expect(await run("replay.mts")).toEqual({ stdout: "", stderr: "" });
 }
 
 async function expectTreeToRun(project: string, blocks: readonly CodeBlock[]): Promise<void> {
