@@ -146,6 +146,7 @@ test("a singleton is found by its alias", async () => {
   expect(await cli("explain node shop.feed")).toContain(`shop.feed is an alias of ${real}\n${real} is SYNCHRONIZED`);
   expect(await cli("machine send shop.feed light")).toBe(`${real} has processed light, and its state is on\n`);
   expect(await cli("machine explain shop.feed")).toContain(`${real} is active in the state on`);
+  expect(await cli("machine list shop.feed")).toContain(real);
   expect(await cli("call shop.vault")).toBe("address\n");
   expect(await cli("call shop.other address", 1)).toContain("there is no child other");
 });

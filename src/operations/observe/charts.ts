@@ -40,8 +40,9 @@ export function sentText(
   chart: MachineChart | null,
   isHandled = true,
 ): string {
-  const state = `its state is ${stateText(value)}`;
+  const states = stateText(value);
+  const state = states === "" ? "" : `, and its state is ${states}`;
   if (chart === null || hasTransitionFor(chart, type))
-    return `${receiver} has ${isHandled ? "processed" : "ignored"} ${type}, and ${state}`;
-  return `${receiver} has ignored ${type}, which no state of its machine handles, and ${state}`;
+    return `${receiver} has ${isHandled ? "processed" : "ignored"} ${type}${state}`;
+  return `${receiver} has ignored ${type}, which no state of its machine handles${state}`;
 }
