@@ -37,6 +37,7 @@ export class ActorTimers {
     this.#clock = clock;
   }
 
+  /** Earliest first. */
   get pending(): PendingTimer[] {
     const timers: PendingTimer[] = [];
     for (let entry = this.#newest; entry !== null; entry = entry.older) {
@@ -62,6 +63,7 @@ export class ActorTimers {
     this.#unlink(entry);
   }
 
+  /** Call this before an event from outside, which must not overtake a timer. */
   fireOverdue(): void {
     while (this.#overdue !== null) this.#fireNextOverdue();
   }

@@ -45,11 +45,6 @@ export class LoopBounds {
     return new EndlessLoopError(`its actors processed more than ${maxChainedEvents} events without a pause; ${advice}`);
   }
 
-  /** Call this if an actor's step has thrown, because XState then publishes no snapshot. */
-  failed(actor: AnyActorRef): void {
-    this.#rest(actor);
-  }
-
   /** Runs one step of the logic. An initial step starts at 1, since XState does not announce its first microstep. */
   step<Result>(logic: AnyActorLogic, microsteps: 0 | 1, run: () => Result): Result {
     const outer = this.#step;
@@ -64,14 +59,15 @@ export class LoopBounds {
 
   /** Call this with each inspection event. Returns an error if the current step has taken too many microsteps. */
   observe({ type, actorRef }: InspectionEvent): EndlessLoopError | null {
-    if (type === "@xstate.snapshot") this.#rest(actorRef);
+    if (type === "@xstate.snapshot") this.rest(actorRef);
     else if (type === "@xstate.event" && this.#busy === null && this.#alsoBusy === null) this.#chainedEvents = 0;
     if (type !== "@xstate.microstep" || this.#step === null || ++this.#step.microsteps <= this.#step.limit) return null;
     const advice = "look for a cycle of always transitions or raised events";
     return new EndlessLoopError(`one step took more than ${this.#step.limit} microsteps; ${advice}`);
   }
 
-  #rest(actor: unknown): void {
+  /** The actor has processed its event. */
+  rest(actor: unknown): void {
     if (this.#busy === actor) this.#busy = null;
     if (this.#alsoBusy?.delete(actor) === true && this.#alsoBusy.size === 0) this.#alsoBusy = null;
   }

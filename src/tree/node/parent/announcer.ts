@@ -89,7 +89,7 @@ export class Announcer {
     this.#clearTimer();
   }
 
-  /** The node takes leave: no call of a parent brings it back. */
+  /** The node takes leave: its session stays for the last words, and no call of a parent opens another. */
   retire(): void {
     this.#isRetired = true;
     this.stop();

@@ -13,7 +13,6 @@ import type { Meta } from "../../../protocol/messages.js";
 import { claimedActor } from "../../../statechart/sender-claims.js";
 import { type Sender, senderOf } from "../../../statechart/step-marks.js";
 import type { HandlerContext } from "../../options/commands.js";
-import type { ChildNews } from "../child-news.js";
 import { assertArrived, assertRunning, type Receiver, takeEvent, validEventOf } from "./receiving.js";
 import { isUnknownEvent, logUnknownEvent } from "./unknown-events.js";
 
@@ -21,17 +20,11 @@ const REASON_LENGTH_MAX = 200;
 /** No sender puts more into one call. */
 const SENDERS_LENGTH_MAX = 131_072;
 
-export interface BatchReceiver extends Receiver {
-  readonly childNews: ChildNews | null;
-  /** The last unfinished batch of each sender (EBA1). */
-  batches: Map<string, Promise<unknown>> | null;
-}
-
 /** Usually undefined, which costs the node's memory of outcomes next to nothing. */
 type Answer = OneWayAnswer | undefined;
 
 /** @throws HandlerError MACHINE_NOT_RUNNING only if no event was processed, so that the sender may repeat them. */
-export function receiveBatch(to: BatchReceiver, input: unknown, meta: Meta, call: HandlerContext): unknown {
+export function receiveBatch(to: Receiver, input: unknown, meta: Meta, call: HandlerContext): unknown {
   const caller = call.caller ?? "";
   const isForAnother = meta[ONE_WAY] !== "" && meta[ONE_WAY] !== to.runtime.core.path;
   if (isForAnother) return { isPool: true };
@@ -39,13 +32,12 @@ export function receiveBatch(to: BatchReceiver, input: unknown, meta: Meta, call
   assertRunning(to);
   const batch = new Batch(to, Array.isArray(input) ? input : [input], meta, call);
   const answer = to.batches?.get(caller)?.then(() => batch.takeFrom(0)) ?? batch.takeFrom(0);
-  if (!(answer instanceof Promise)) return answer;
-  batch.holdBackOthers(answer);
+  if (answer instanceof Promise) batch.holdBackOthers(answer);
   return answer;
 }
 
 class Batch {
-  readonly #to: BatchReceiver;
+  readonly #to: Receiver;
   readonly #events: readonly unknown[];
   readonly #meta: Meta;
   readonly #call: HandlerContext;
@@ -54,7 +46,7 @@ class Batch {
   readonly #rejected: (readonly [index: number, why: string])[] = [];
   #stage: "taking" | "validating" | "givenUp" = "taking";
 
-  constructor(to: BatchReceiver, events: readonly unknown[], meta: Meta, call: HandlerContext) {
+  constructor(to: Receiver, events: readonly unknown[], meta: Meta, call: HandlerContext) {
     this.#to = to;
     this.#events = events;
     this.#meta = meta;

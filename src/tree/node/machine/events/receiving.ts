@@ -17,6 +17,7 @@ import { eventProblem, type MachineView } from "../../../statechart/view.js";
 import type { HandlerContext } from "../../options/commands.js";
 import { describeIssues } from "../../options/schema-issues.js";
 import type { NodeRuntime } from "../../runtime.js";
+import type { ChildNews } from "../child-news.js";
 import type { ResolvedMachine } from "../options.js";
 import { machineFailure, type MachineHistory } from "../views/history.js";
 
@@ -26,6 +27,9 @@ export interface Receiver {
   readonly spec: ResolvedMachine;
   readonly history: MachineHistory;
   readonly actor: PlainActor | null;
+  readonly childNews: ChildNews | null;
+  /** The last unfinished batch of each sender (one-way-events.ts). */
+  batches: Map<string, Promise<unknown>> | null;
   deliverDocuments(): void;
 }
 
@@ -85,7 +89,7 @@ export function takeEvent(to: Receiver, event: AnyEventObject, meta: Meta | null
 function step(to: Receiver, event: AnyEventObject, meta: Meta | null, sender: Sender | null): MachineView {
   const { history } = to;
   to.deliverDocuments(); // REC1
-  to.actor?.fireOverdueTimers();
+  to.actor?.timers.fireOverdue();
   assertRunning(to);
   const isOneWay = meta?.[ONE_WAY] !== undefined;
   const checkView: StepCheck = (after, before) => history.rejectionOf(event.type, after, before);

@@ -39,12 +39,26 @@ export class ListReader {
     return this.#finder.find(id);
   }
 
-  /** Returns the ids whose entries may have changed since the result before this one. */
-  changedIn(result: ListResult, doArgsMatter: (id: string) => boolean): readonly string[] {
-    if (!result || result === this.#seen) return [];
-    const ids = changedIds(this.#seenEntries, result, doArgsMatter);
-    this.#see(result);
-    return ids;
+  /**
+   * Returns the ids of the previous result that lie between the beginning and the end that it shares with this one. That is
+   * much cheaper than an index, and for most steps leaves one id or none. It compares `args` only where they matter.
+   */
+  changedIn(after: ListResult, doArgsMatter: (id: string) => boolean): readonly string[] {
+    if (!after || after === this.#seen) return [];
+    const before = this.#seenEntries;
+    const isSameAt = (at: number): boolean => {
+      const one = before.at(at) as UncheckedEntry;
+      const other = after.at(at) as UncheckedEntry;
+      if (!one || !other || one.id !== other.id) return one === other;
+      return one.args === other.args || !doArgsMatter(one.id) || areEqual(one.args, other.args);
+    };
+    const sharedMax = Math.min(before.length, after.length);
+    let head = 0;
+    while (head < sharedMax && isSameAt(head)) head++;
+    let tail = 0;
+    while (head + tail < sharedMax && isSameAt(-1 - tail)) tail++;
+    this.#see(after);
+    return before.slice(head, before.length - tail).map((entry) => (entry as UncheckedEntry)?.id ?? "");
   }
 
   /** Takes the entries of a result that is to be followed. Returns false if the children match it already. */
@@ -92,29 +106,6 @@ export class EntryFinder {
     this.#byId ??= new Map(this.result.toReversed().map((entry) => [entry?.id, entry]));
     return this.#byId.get(id) ?? undefined;
   }
-}
-
-/**
- * Returns the ids of `before` that lie between the beginning and the end that both lists share. That is much cheaper than
- * an index, and for most steps leaves one id or none. It compares `args` only where they matter.
- */
-function changedIds(
-  before: readonly unknown[],
-  after: readonly unknown[],
-  doArgsMatter: (id: string) => boolean,
-): readonly string[] {
-  const isSameAt = (at: number): boolean => {
-    const one = before.at(at) as UncheckedEntry;
-    const other = after.at(at) as UncheckedEntry;
-    if (!one || !other || one.id !== other.id) return one === other;
-    return one.args === other.args || !doArgsMatter(one.id) || areEqual(one.args, other.args);
-  };
-  const sharedMax = Math.min(before.length, after.length);
-  let head = 0;
-  while (head < sharedMax && isSameAt(head)) head++;
-  let tail = 0;
-  while (head + tail < sharedMax && isSameAt(-1 - tail)) tail++;
-  return before.slice(head, before.length - tail).map((entry) => (entry as UncheckedEntry)?.id ?? "");
 }
 
 /** Of several entries with one id, the first counts. */

@@ -206,7 +206,7 @@ export class MachineHistory {
       chart: isKnown ? null : describeMachine(machine, this.#spec.routes),
       steps: listed,
       ...(earlierIgnored.length > 0 && { earlierIgnored }),
-      timers: fitting(this.#actor()?.timers.slice(0, TIMERS_MAX) ?? [], this.#roomBytes / 8),
+      timers: fitting(this.#actor()?.timers.pending.slice(0, TIMERS_MAX) ?? [], this.#roomBytes / 8),
       ...inner,
     };
     return withCrashes(this.#core, this.#core.path, detail, question);
