@@ -26,7 +26,7 @@ import { MemoryBudget } from "./residents/memory-budget.js";
 import { invocationHost } from "./invocations/invocation-host.js";
 import { guardObserver } from "./observer.js";
 import type { OutboxPort } from "./messages/outbox-queue.js";
-import { Outbox } from "./messages/outbox.js";
+import { ShardMessageOutbox } from "./messages/outbox.js";
 import { type Overflow, storedOverflows } from "./messages/overflow.js";
 import type { HistoryPage, HistoryRequest, MessageBatch, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
 import { Receiver } from "./messages/receiver.js";
@@ -61,7 +61,7 @@ export class Shard {
   readonly #controller = new AbortController();
   readonly #maxPending: number;
   readonly #handoffs: Handoffs;
-  readonly #outbox: Outbox;
+  readonly #outbox: ShardMessageOutbox;
   readonly #overflows: Map<string, Overflow>;
   readonly #committer: Committer;
   readonly #residents: Residents;
@@ -98,7 +98,7 @@ export class Shard {
       add: (step) => this.#committer.add(step),
       onTrims: () => this.#committer.trimSoon(),
     };
-    this.#outbox = new Outbox(context, outboxPort, this.#handoffs);
+    this.#outbox = new ShardMessageOutbox(context, outboxPort, this.#handoffs);
     this.#committer = new Committer(context, this.#outbox, options.valueBytesMax / 2);
     this.#residents = new Residents(context, this.#residentPort(options), options.maxAwake ?? 1_000);
     this.#receiver = new Receiver(context, this.#residents, this.#committer);

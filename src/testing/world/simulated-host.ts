@@ -2,7 +2,7 @@
 import { silenceDefaultLog } from "../../tree/node/core/default-log.js";
 import { PayloadTooLargeError, TransportClosedError } from "../../base/errors.js";
 import type { Clock, Random, Timer } from "../../base/time/clock.js";
-import { Outbox } from "../../tree/transport/outbox.js";
+import { PublishOutbox } from "../../tree/transport/outbox.js";
 import { patternsOf } from "../../tree/transport/subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "../../tree/transport/transport.js";
 import type { SimulatedClock } from "./simulated-clock.js";
@@ -43,7 +43,7 @@ export class SimulatedHost {
   readonly #connectionListeners = new Set<(connected: boolean) => void>();
   readonly #hintListeners = new Set<(hintSubject: string) => void>();
   readonly #timers = new Set<Timer>();
-  readonly #outbox = new Outbox({ messagesMax: OUTBOX_MAX, bytesMax: Infinity });
+  readonly #outbox = new PublishOutbox({ messagesMax: OUTBOX_MAX, bytesMax: Infinity });
   /** Timers that came due while paused, in order. */
   #heldTimers: (() => void)[] = [];
   /** What arrived while paused, in order. */

@@ -10,7 +10,7 @@ export interface OutboxLimits {
   readonly bytesMax: number;
 }
 
-export class Outbox {
+export class PublishOutbox {
   readonly #limits: OutboxLimits;
   // A set keeps the order of insertion and drops its oldest in constant time.
   readonly #messages = new Set<OutboxMessage>();

@@ -2,7 +2,7 @@
 import { afterEach, expect, it, vi } from "vitest";
 import { assign, setup } from "xstate";
 import { actorKind, actors, fromTask } from "../../../src/actors.js";
-import { Outbox } from "../../../src/actors/shard/messages/outbox.js";
+import { ShardMessageOutbox } from "../../../src/actors/shard/messages/outbox.js";
 import { operation } from "../../../src/index.js";
 import { task, tasks } from "../../../src/services.js";
 import { RemoteBoard } from "../../../src/tasks/client/task-board.js";
@@ -94,7 +94,7 @@ it("reports once that the root's log has lost a task, and serves other actors", 
 
 it("starts a lost task again if the stored outbox still has its start", async () => {
   // As after a failover in which both storages lose their last commits.
-  vi.spyOn(Outbox.prototype, "trims").mockReturnValue([]);
+  vi.spyOn(ShardMessageOutbox.prototype, "trims").mockReturnValue([]);
   const { cluster, create, work, resultOf } = await startPress();
   await create(["a"]);
   cluster.world.restart("shop");

@@ -20,7 +20,7 @@ const FAILURES_BEFORE_INCIDENT = 10;
 /** A hand-off that waits for room starts soon after there is some. */
 const HANDOFF_RETRY_DELAY_MAX_MS = 2_000;
 
-export class Outbox {
+export class ShardMessageOutbox {
   readonly #context: ShardContext;
   readonly #port: OutboxPort;
   readonly #handoffs: Handoffs;

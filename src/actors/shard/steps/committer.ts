@@ -11,7 +11,7 @@ import { shortened, textOf } from "../../../base/mishaps.js";
 import type { ActorKey, WriteFailure } from "../../state/state.js";
 import { type ShardContext, STORAGE_RETRY_DELAYS_MS, wholeNowMs } from "../context.js";
 import { deletionKey } from "./deletion-key.js";
-import type { Outbox } from "../messages/outbox.js";
+import type { ShardMessageOutbox } from "../messages/outbox.js";
 import { type CommitPort, countFitting, DEAD_LETTERS, StepCommit } from "./step-commit.js";
 import { isCall, type Step, type StepOwner } from "./steps.js";
 import { WallAlarm } from "../residents/wall-alarm.js";
@@ -26,7 +26,7 @@ const TRIM_DELAY_MS = 1_000;
 
 export class Committer {
   readonly #context: ShardContext;
-  readonly #outbox: Outbox;
+  readonly #outbox: ShardMessageOutbox;
   readonly #port: CommitPort;
   readonly #bytesMax: number;
   readonly #expiry: WallAlarm;
@@ -40,7 +40,7 @@ export class Committer {
   #isHistoryExpiryDue = false;
   #lastExpiryMs = 0;
 
-  constructor(context: ShardContext, outbox: Outbox, bytesMax: number) {
+  constructor(context: ShardContext, outbox: ShardMessageOutbox, bytesMax: number) {
     this.#context = context;
     this.#outbox = outbox;
     this.#bytesMax = bytesMax;

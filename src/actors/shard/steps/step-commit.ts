@@ -7,7 +7,7 @@ import { deletionKey } from "./deletion-key.js";
 import { historyChangesOf, historyDeletionsOf } from "../history/history-recorder.js";
 import type { EncodedMessage, Undeliverable } from "../messages/messages.js";
 import type { Numbered } from "../messages/outbox-queue.js";
-import type { Outbox } from "../messages/outbox.js";
+import type { ShardMessageOutbox } from "../messages/outbox.js";
 import { storePosition } from "../messages/overflow.js";
 import { type ActorRecord, toRow } from "./record.js";
 import { Revision } from "./revision.js";
@@ -20,7 +20,7 @@ export const DEAD_LETTERS = "deadLetters";
 const ENTRY_BYTES = 256;
 
 export interface CommitPort {
-  readonly outbox: Outbox;
+  readonly outbox: ShardMessageOutbox;
   /** Returns the number of the next dead letter. */
   nextDeadLetter(): number;
 }

@@ -26,7 +26,7 @@ import { assertToken } from "../../protocol/path.js";
 import { randomId } from "../../../base/time/clock.js";
 import { realClock } from "../../../base/time/real-clock.js";
 import { ConnectionListeners } from "../connection-listeners.js";
-import { Outbox } from "../outbox.js";
+import { PublishOutbox } from "../outbox.js";
 import { patternsOf, SubscriptionTable } from "../subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "../transport.js";
 import { probeListen, withConnection } from "./listen-probe.js";
@@ -112,7 +112,7 @@ export class PostgresTransport implements Transport {
   readonly #id = randomId(Math.random, 12);
   readonly #sharedChannel: string;
   readonly #peers = new Peers();
-  readonly #outbox = new Outbox({ messagesMax: 1_024, bytesMax: 8_388_608 });
+  readonly #outbox = new PublishOutbox({ messagesMax: 1_024, bytesMax: 8_388_608 });
   readonly #connectionListeners = new ConnectionListeners();
   readonly #subscriptions = new SubscriptionTable({
     opened: ({ subject }) => this.#control(this.#sharedChannel, CONTROL.subscribe, subject), // PX1

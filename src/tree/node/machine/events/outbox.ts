@@ -1,5 +1,6 @@
 /**
- * Delivers the events that a node's machine sends to the machines of other nodes, with `sendToNode` or `sendParent`.
+ * Delivers the events of `sendToNode` and `sendParent` to the machines of other nodes. A node has one outbox for its own
+ * machine, and one for all its live and durable actors, whose caller it is.
  *
  * MOB1. Each target has one call in flight, which carries the events that have gathered. So no event overtakes another.
  * MOB2. An event is sent again only if it has certainly not been processed.
@@ -31,6 +32,8 @@ import { assertPath, parentPath, pathBelow, rootOf } from "../../../protocol/pat
 import { fittingClaim } from "../../../statechart/sender-claims.js";
 import { eventProblem } from "../../../statechart/view.js";
 import type { NodeCore } from "../../core/core.js";
+import { addServiceToCore } from "../../core/services.js";
+import { untilTrue } from "../../ending/shutdown.js";
 import type { NodeRuntime } from "../../runtime.js";
 import type { Waiters } from "../listed/addressee.js";
 import { DroppedEvents } from "./dropped-events.js";
@@ -55,6 +58,8 @@ interface OutboxOptions {
   readonly probe?: MachineProbe | undefined;
 }
 
+const outboxesOfActors = new WeakMap<NodeRuntime, Outbox>();
+
 export class Outbox {
   readonly #runtime: NodeRuntime;
   readonly #core: NodeCore;
@@ -71,6 +76,7 @@ export class Outbox {
   /** Where `sendParent` goes: the parent, or the pool's owner once the parent has proved to be a pool. */
   #parentPath: string;
   #hasWarnedOfRootName = false;
+  #isClosed = false;
   /** Null until the node begins to end. */
   #hasStoppedInOrder: boolean | null = null;
 
@@ -83,6 +89,17 @@ export class Outbox {
     this.#parentPath = runtime.core.parentPath ?? "";
     // Otherwise each call would add a listener to the signal, and remove it again.
     onAbort(this.#end.signal, () => {});
+  }
+
+  /** Returns the outbox for the next event of one of the node's actors. `projections` are those of the node's machine. */
+  static ofActors(runtime: NodeRuntime, projections: Projections | null): Outbox {
+    const known = outboxesOfActors.get(runtime);
+    // An outbox sends for only a second after it was closed, and actors may go on for longer.
+    if (known !== undefined && !(known.#isClosed && known.isEmpty)) return known;
+    if (known === undefined) closeWithNode(runtime);
+    const outbox = new Outbox(runtime, projections, { isForActors: true });
+    outboxesOfActors.set(runtime, outbox);
+    return outbox;
   }
 
   get isEmpty(): boolean {
@@ -101,7 +118,8 @@ export class Outbox {
   /** Call it when the node begins to end. */
   close(): void {
     this.#isOrderlyStop();
-    if (!this.#core.isOver) this.#core.wait(() => this.#end.abort(), LAST_CALLS_MS); // MOB5
+    if (!this.#isClosed && !this.#core.isOver) this.#core.wait(() => this.#end.abort(), LAST_CALLS_MS); // MOB5
+    this.#isClosed = true;
   }
 
   /** False at a crash and during an outage. The beginning of the end decides, because every stop ends the sessions. */
@@ -126,6 +144,15 @@ export class Outbox {
       userCodeObserver.getStore()?.failed(`the machine at ${this.#core.path} cannot send an event`, error);
       this.#dropped.add(textOf(target ?? this.#parentPath), [{ event }], textOf(error)); // MOB4
     }
+  }
+
+  /** A singleton is below only one of the replicas, and an actor may be in any. So the actor sends to its alias. */
+  postForActor(target: string, event: AnyEventObject, actor: string | undefined): void {
+    const root = rootOf(this.#core.path);
+    const id = typeof target === "string" ? rootOf(target) : root;
+    const isToSingleton = id !== root && this.#runtime.owned.isSingleton(id);
+    this.post(isToSingleton ? `${root}.${target}` : target, event, actor);
+    if (this.#runtime.phase !== "running") this.close();
   }
 
   /** @throws InvalidPathError */
@@ -304,6 +331,18 @@ export class Outbox {
     this.#dropped.add(queue.path, surplus, whyFull(queue));
     core.wait(() => this.#sendNext(queue), exponentialDelayMs(RETRY_MIN_MS, RETRY_MAX_MS, queue.misses));
   }
+}
+
+/** The node's own children stop after `drain`, and its durable actors may take steps until `lastAnswers`. */
+function closeWithNode(runtime: NodeRuntime): void {
+  const { core } = runtime;
+  const current = (): Outbox => outboxesOfActors.get(runtime) as Outbox;
+  const finish = (): Promise<void> => {
+    const outbox = current();
+    outbox.close();
+    return untilTrue(core, () => outbox.isEmpty, { deadlineAtMs: () => Infinity, wait: core.wait.bind(core) });
+  };
+  addServiceToCore(core, { drain: finish, lastAnswers: finish, failing: () => current().close() });
 }
 
 function sendersOf(batch: readonly QueuedEvent[]): string {
