@@ -18,7 +18,7 @@ export async function sendSample(node: Node, event: AnyEventObject): Promise<voi
   try {
     await machineAt(node, node.path).send(event);
   } catch (error) {
-    if (machineHostOf(node)?.hasPublicContext === true) throw error;
+    if (machineHostOf(node)?.spec.publicContext) throw error;
     if (REJECTED_FOR_ITS_VIEW.has(codeOf(error))) return await sendOneWay(node, event);
     // This code says that the event was processed.
     if (codeOf(error) !== "MACHINE_VIEW_NOT_SENDABLE") throw error;

@@ -32,12 +32,12 @@ const UNANSWERED_ATTEMPTS = 7;
 export class Announcer {
   /** Why a parent opens no session with this process; empty when none said so. */
   refusal = "";
+  isSeeking = false;
   readonly #port: AnnouncerPort;
   /** The latest attempt: only an offer that answers it counts. */
   #attempt = 0;
   /** The attempt at which the log says that no parent answers; 0 for none. */
   #warningAttempt = UNANSWERED_ATTEMPTS;
-  #isSeeking = false;
   #isRetired = false;
   #delayMs = 0;
   #timer: Timer | null = null;
@@ -51,10 +51,6 @@ export class Announcer {
     this.#port = port;
   }
 
-  get isSeeking(): boolean {
-    return this.#isSeeking;
-  }
-
   /** Whether it answers the call of a newer parent; the present one's offers are no answer meanwhile. */
   get isAnsweringRival(): boolean {
     return this.#callAttempts !== null;
@@ -63,7 +59,7 @@ export class Announcer {
   /** Announces now, and again until it is stopped. */
   start(): void {
     if (this.#isRetired) return;
-    this.#isSeeking = true;
+    this.isSeeking = true;
     this.#delayMs = 0;
     this.#announceNext();
   }
@@ -71,7 +67,7 @@ export class Announcer {
   /** A parent called: answers soon, but ten thousand children must not answer one broadcast in the same instant. */
   startSoon({ isRival }: { readonly isRival: boolean }): void {
     if (this.#isRetired) return;
-    this.#isSeeking = true;
+    this.isSeeking = true;
     this.#delayMs = 0;
     if (isRival) this.#callAttempts = CALL_ATTEMPTS_MAX;
     this.#arm(this.#port.core.options.random() * PROBE_ANSWER_MAX_MS);
@@ -79,11 +75,11 @@ export class Announcer {
 
   /** Announces soon instead of at the end of a long delay, if it announces at all. */
   hurry(): void {
-    if (this.#isSeeking) this.startSoon({ isRival: this.#callAttempts !== null });
+    if (this.isSeeking) this.startSoon({ isRival: this.#callAttempts !== null });
   }
 
   stop(): void {
-    this.#isSeeking = false;
+    this.isSeeking = false;
     this.#callAttempts = null;
     this.#isRepeating = false;
     this.#clearTimer();
@@ -115,7 +111,7 @@ export class Announcer {
 
   /** Why an offer cannot count, whichever parent made it; null when it can. */
   faultOf({ attempt, epoch, parentEpoch, version }: InitOpen): string | null {
-    if (!this.#isSeeking || attempt !== this.#attempt) return "stale offer"; // U2
+    if (!this.isSeeking || attempt !== this.#attempt) return "stale offer"; // U2
     // Made by another parent before this process had an epoch: it keeps the one it has.
     const own = this.#port.core.grant;
     if (own.length > 0 && compareEpochs(epoch, own) !== 0) return "stale offer";

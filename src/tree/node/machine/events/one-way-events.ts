@@ -42,7 +42,8 @@ class Batch {
   readonly #meta: Meta;
   readonly #call: HandlerContext;
   readonly #caller: string;
-  readonly #senderAt: (index: number) => Sender | null;
+  /** The actors that sent the events, or else the machine that sent all. */
+  readonly #senders: unknown[] | Sender | null;
   readonly #rejected: (readonly [index: number, why: string])[] = [];
   #stage: "taking" | "validating" | "givenUp" = "taking";
 
@@ -52,7 +53,8 @@ class Batch {
     this.#meta = meta;
     this.#call = call;
     this.#caller = call.caller ?? "";
-    this.#senderAt = sendersIn(meta, this.#caller);
+    const header = meta[SENDERS];
+    this.#senders = header === undefined ? senderOf(this.#caller, { isMachine: true }) : claimsIn(header);
   }
 
   takeFrom(first: number): Answer | Promise<Answer> {
@@ -101,10 +103,11 @@ class Batch {
     const { spec } = this.#to;
     const { core } = this.#to.runtime;
     const event = this.#events[index];
+    const sender = Array.isArray(this.#senders) ? claimedActor(this.#senders[index]) : this.#senders;
     this.#beforeStep();
     assertArrived(spec, event);
     if (spec.events === null) {
-      takeEvent(this.#to, event, this.#meta, this.#senderAt(index));
+      takeEvent(this.#to, event, this.#meta, sender);
       if (!isUnknownEvent(spec.machine, event.type)) return;
       return logUnknownEvent(core, spec.machine, { type: event.type, from: this.#caller, to: core.path });
     }
@@ -112,7 +115,7 @@ class Batch {
     const takeValid = (result: Awaited<typeof validation>): void => {
       const valid = validEventOf(spec, result);
       this.#beforeStep();
-      takeEvent(this.#to, valid, this.#meta, this.#senderAt(index));
+      takeEvent(this.#to, valid, this.#meta, sender);
     };
     // Otherwise the handlers that wait for their turn would run between any two events of a batch.
     if (index > 0 && !("then" in validation)) return takeValid(validation);
@@ -134,18 +137,7 @@ class Batch {
   }
 }
 
-/** Returns the function that gives the sender of the call's event at an index. */
-function sendersIn(meta: Meta, caller: string): (index: number) => Sender | null {
-  const header = meta[SENDERS];
-  if (header === undefined) {
-    const machine = senderOf(caller, { isMachine: true });
-    return () => machine;
-  }
-  const claims = claimsIn(header);
-  return (index) => claimedActor(claims[index]);
-}
-
-function claimsIn(header: string): readonly unknown[] {
+function claimsIn(header: string): unknown[] {
   try {
     const claims: unknown = header.length > SENDERS_LENGTH_MAX ? null : JSON.parse(header);
     return Array.isArray(claims) ? claims : [];
