@@ -70,7 +70,7 @@ class LiveOutbox {
     };
     const drop = (error: unknown): void => {
       const wasApplied = OF_THE_VIEW.has(codeOf(error)) && propertyOf(error, "outcome") === "unknown";
-      if (!wasApplied) this.#dropped.add(`${kind}/${id}`, [{ event }], textOf(error));
+      if (!wasApplied) this.#dropped.add(`${kind}/${id}`, [{ event, actor: sender }], textOf(error));
     };
     this.#inFlight.add(runDetached(deliver).catch(drop));
   }

@@ -4,8 +4,9 @@ import { type AnyActorRef, assign, createMachine, enqueueActions } from "xstate"
 import { actorKind, actors } from "../../../src/actors.js";
 import { durableKindNames } from "../../../src/actors/kind/declared-kinds.js";
 import { liveActors } from "../../../src/actors/live/live.js";
+import { outboxOf } from "../../../src/actors/live/outbox.js";
 import { liveKind, sendToActor } from "../../../src/app.js";
-import { createNode, machineAt, nodeOf, sendToNode } from "../../../src/index.js";
+import { createNode, machineAt, nodeOf, nodeOperations, sendToNode } from "../../../src/index.js";
 import { testApp } from "../../../src/testing/index.js";
 import { Fleet } from "../../app/singleton-fleet.js";
 import { puppet } from "../../tree/machine-node/stage.js";
@@ -203,6 +204,17 @@ describe("a live receiver", () => {
     await world.run(15_000);
     await tell("shop.site", "go");
     expect([logged("machine.dropped").length, logged("machine.crashed")]).toEqual([1, []]);
+  });
+
+  it("that does not run is an incident of the sending node", async () => {
+    const { add, tell, live, world, cluster } = await tree();
+    const children = [{ id: "bell", machine: sender(sendToActor(live, "offline", note)) }];
+    const site = await add("site", { children });
+    outboxOf(site);
+    await tell("shop.site.bell", "go");
+    await world.run(15_000);
+    const incidents = await cluster.settle(site.call("shop", nodeOperations.incidents, {}));
+    expect(incidents.filter(({ kind }) => kind === "drop")).toMatchObject([{ path: "shop.site.bell" }]);
   });
 
   it("cannot be created by a message", () => {

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { clockOffsets, inOrder } from "../../../src/operations/observe/machine-sequence/order.js";
 import {
+  chooseColumns,
   type History,
   type MachineStep,
   shortened,
@@ -41,4 +42,19 @@ test("a busy machine does not push out the steps of a quiet one, and its own are
   };
   const [busy, quiet] = shortened([history("busy", 1_000), history("quiet", 10)]);
   expect([busy?.steps.length, busy?.steps[0]?.missingBefore, quiet?.steps.length]).toEqual([490, 510, 10]);
+});
+
+test("senders that have ended leave their columns to machines that run, unless their event was ignored", () => {
+  const fromMachine = (from: string) => ({ ...step("hub", "done", from), isFromMachine: true });
+  const history = (name: string, steps: History["steps"]): History => {
+    return { name, type: "node", status: "active", state: "", problem: "", clockLead: null, steps };
+  };
+  const gone = Array.from({ length: 8 }, (_, n) => `job${n}`);
+  const hub = history("hub", [
+    { ...fromMachine("job0"), whyIgnored: "no transition" },
+    ...gone.slice(1).map(fromMachine),
+  ]);
+  const others = Array.from({ length: 10 }, (_, n) => history(`other${n}`, [step(`other${n}`, "tick")]));
+  const columns = chooseColumns([hub, ...others], "", new Set(gone));
+  expect(columns).toEqual(["hub", "job0", ...others.map(({ name }) => name)]);
 });

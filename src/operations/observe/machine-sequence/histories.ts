@@ -3,7 +3,7 @@ import { KindHandle } from "../../../actors/cluster/actors-of.js";
 import { type Address, addressOf } from "../../../actors/live/messages.js";
 import { describeCrashedLive, describeLive } from "../../../actors/live/queries.js";
 import type { StepDetail } from "../../../actors/shard/views.js";
-import { textOf } from "../../../base/mishaps.js";
+import { codeOf, textOf } from "../../../base/mishaps.js";
 import type { DetailQuestion, MachineDetail } from "../../../tree/node/machine/views/operations.js";
 import { isText } from "../../../tree/protocol/fields.js";
 import type { MachineChart } from "../../../tree/statechart/describe.js";
@@ -30,7 +30,7 @@ export async function readHistory(source: Source, name: string, durableKinds: re
     const detail = await (unread.type === "node"
       ? readMachine(source, name, WITH_ALL_CRASHES)
       : readLive(source, addressOf(name)));
-    if (detail === null) return { ...unread, problem: "no replica runs this live actor now" };
+    if (detail === null) return { ...unread, problem: "no replica runs this live actor now", isGone: true };
     const clockLead = {
       minMs: Math.floor(detail.atMs - clock.wallNow()),
       maxMs: Math.ceil(detail.atMs + 1 - askedAtMs),
@@ -38,6 +38,7 @@ export async function readHistory(source: Source, name: string, durableKinds: re
     return historyOf(unread, detail, clockLead);
   } catch (error) {
     source.within.signal.throwIfAborted();
+    if (codeOf(error) === "UNKNOWN_CHILD") return { ...unread, problem: "it is no longer in the tree", isGone: true };
     return { ...unread, problem: textOf(error) };
   }
 }

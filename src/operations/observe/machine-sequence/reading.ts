@@ -13,6 +13,7 @@ import {
   isActorName,
   isInScope,
   isProblem,
+  isUnreadable,
   sendersTo,
   shortened,
 } from "./selection.js";
@@ -96,8 +97,9 @@ function sequenceOf(
   const isWanted = (step: MachineStep): boolean => concernsScope(step) && (!onlyProblems || isProblem(step));
   const wanted = histories
     .map((history) => filtered(corrected(history, offsetsByName.get(history.name) ?? 0), isWanted))
-    .filter(({ name, steps, problem }) => steps.length > 0 || (isInScope(scope, name) && problem !== ""));
-  const names = chooseColumns(wanted, scope).toSorted(byPlace);
+    .filter((history) => history.steps.length > 0 || isMissed(scope, history));
+  const gone = new Set(histories.filter(({ isGone }) => isGone).map(({ name }) => name));
+  const names = chooseColumns(wanted, scope, gone).toSorted(byPlace);
   const shown = shortened(wanted.filter(({ name }) => names.includes(name)));
   const unread = candidates.allNodes.filter((path) => !offsetsByName.has(path));
   const unreadInScope = unread.filter((path) => isInScope(scope, path));
@@ -105,6 +107,7 @@ function sequenceOf(
   const columnOf = (name: string): MachineColumn => {
     const history = histories.find((each) => each.name === name) ?? unreadHistory(name, candidates.durableKinds);
     const { type, status, state, problem } = history;
+    if (gone.has(name) && name !== scope) return { name, type, status: "ended", state, problem: "", clockOffsetMs: 0 };
     return { name, type, status, state, problem, clockOffsetMs: offsetsByName.get(name) ?? 0 };
   };
   return {
@@ -115,6 +118,12 @@ function sequenceOf(
     isSample: candidates.isSample || candidates.actors.length > ACTORS_READ_MAX,
     problems: candidates.problems,
   };
+}
+
+/** Whether the diagram must say that the machine's events are unknown. */
+function isMissed(scope: string, history: History): boolean {
+  if (history.name === scope) return history.problem !== "";
+  return isInScope(scope, history.name) && isUnreadable(history);
 }
 
 function corrected(history: History, offsetMs: number): History {

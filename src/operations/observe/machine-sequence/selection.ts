@@ -28,6 +28,8 @@ export interface History {
   readonly state: string;
   /** Why it could not be read. */
   readonly problem: string;
+  /** It has ended, as most machines do in time, so it is no problem that it cannot be read. */
+  readonly isGone?: boolean;
   readonly clockLead: ClockLead | null;
   /** Oldest first. */
   readonly steps: readonly MachineStep[];
@@ -68,8 +70,8 @@ export function filtered(history: History, isWanted: (step: MachineStep) => bool
   return { ...history, steps };
 }
 
-/** Prefers machines with a problem, and then those that have stepped last. Each brings its senders, while there is room. */
-export function chooseColumns(histories: readonly History[], scope: string): string[] {
+/** Prefers machines with a problem and the senders of its event, and then those that have stepped last. Each brings its senders, while there is room. Senders that are `gone` come last. */
+export function chooseColumns(histories: readonly History[], scope: string, gone: ReadonlySet<string>): string[] {
   const ranked = histories.toSorted(
     (one, other) =>
       Number(other.name === scope) - Number(one.name === scope) ||
@@ -78,12 +80,18 @@ export function chooseColumns(histories: readonly History[], scope: string): str
   );
   const withProblem = ranked.filter((history) => history.name === scope || hasProblem(history));
   const withSenders = ranked.flatMap((history) => [history.name, ...sendersTo([history]).slice(0, COLUMNS_MAX / 2)]);
-  const names = [...withProblem.map(({ name }) => name), ...withSenders, ...sendersTo(ranked)];
-  return [...new Set(names)].slice(0, COLUMNS_MAX);
+  const causes = sendersTo(withProblem.map((history) => filtered(history, isProblem)));
+  const names = [...withProblem.map(({ name }) => name), ...causes, ...withSenders, ...sendersTo(ranked)];
+  const isSpare = (name: string): number => Number(gone.has(name) && name !== scope && !causes.includes(name));
+  return [...new Set(names)].toSorted((one, other) => isSpare(one) - isSpare(other)).slice(0, COLUMNS_MAX);
 }
 
-function hasProblem({ problem, steps }: History): boolean {
-  return problem !== "" || steps.some(isProblem);
+function hasProblem(history: History): boolean {
+  return isUnreadable(history) || history.steps.some(isProblem);
+}
+
+export function isUnreadable({ problem, isGone }: History): boolean {
+  return problem !== "" && isGone !== true;
 }
 
 function latestMsOf({ steps }: History): number {

@@ -75,7 +75,7 @@ export function Events({ detail: { events } }: { detail: NodeDetail }) {
     <TableCard
       title="Last events"
       rows={events.toReversed()}
-      empty="Nothing has happened since the node last started."
+      empty="The node has logged nothing since it last started. A machine's events are on the machine's page."
       columns={{
         Time: ({ atMs }) => <Time atMs={atMs} />,
         Event: ({ level, event }) => <Badge tone={LEVEL_TONES[level]}>{event}</Badge>,
