@@ -108,8 +108,10 @@ class Batch {
     assertArrived(spec, event);
     if (spec.events === null) {
       takeEvent(this.#to, event, this.#meta, sender);
-      if (!isUnknownEvent(spec.machine, event.type)) return;
-      return logUnknownEvent(core, spec.machine, { type: event.type, from: this.#caller, to: core.path });
+      const { type } = event;
+      if (isUnknownEvent(spec.machine, type))
+        logUnknownEvent(core, spec.machine, { type, from: this.#caller, to: core.path });
+      return undefined;
     }
     const validation = spec.events["~standard"].validate(event);
     const takeValid = (result: Awaited<typeof validation>): void => {
