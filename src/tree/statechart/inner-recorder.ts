@@ -28,7 +28,7 @@ import { recordedType, type StepRecord } from "./step-record.js";
 
 export const INNER_MACHINES_MAX = 100;
 export const INNER_STEPS_MAX = 100;
-const ID_LENGTH_MAX = 100;
+const SHOWN_ID_LENGTH_MAX = 100;
 
 interface InnerRecorderOptions {
   readonly clock: Clock;
@@ -220,6 +220,6 @@ export class InnerRecorder {
 }
 
 function idOf({ id, _parent: parent }: AnyActorRef): string {
-  const own = sendableText(shortened(textOf(id), ID_LENGTH_MAX));
+  const own = sendableText(shortened(textOf(id), SHOWN_ID_LENGTH_MAX));
   return parent?.["_parent"] === undefined ? own : `${idOf(parent)}/${own}`;
 }
