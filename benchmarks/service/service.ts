@@ -45,7 +45,7 @@ export const service: Bench = {
   notes: [
     `The other build is release ${PREVIOUS_VERSION}. The plain twin runs the same machines on XState and nats.js, without supervision or acknowledgements.`,
     "Connections send their groups 30 values a second at random times, and get a reply to each: that is 60 events. A missing or repeated reply fails the run.",
-    "CPU time includes the NATS server's, which also counts the messages. Events and new connections are counted without the idle cost. Each new connection replaces an old one.",
+    "CPU time includes the NATS server's, which also counts the messages. Events and new connections are counted without the idle cost. Each new connection replaces an old one, so its figures are those of a connection that comes and goes.",
     "At this rate V8 is still compiling. --long first sends 10,000 values in bursts.",
     "The heap is measured apart, in one process on memoryTransport.",
     "--operations sets the number of connections (at least 20), and --minutes the duration of the phase with events.",

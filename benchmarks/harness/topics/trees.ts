@@ -58,12 +58,15 @@ export const TREES: Topic = {
     },
     {
       name: "service",
-      answer: "About four times as much as its unsupervised twin on plain XState and nats.js.",
+      answer:
+        "About four times as much as its unsupervised twin on plain XState and nats.js while its connections stay. A connection that comes and goes costs about thirteen times as much as the twin's.",
       method:
-        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. All variants run at once, and CPU time includes the server's.",
+        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. In a later phase, ten connections a second are replaced, each with its machine. All variants run at once, and CPU time includes the server's.",
       figures: [
         ofService("CPU of the service", "whole service, CPU"),
         ofService("An event", "an event, messages"),
+        ofService("CPU of a connection that comes and goes", "a new connection, CPU"),
+        ofService("Messages of such a connection", "a new connection, messages"),
         ofService("An idle child, each second", "an idle child's second, CPU"),
         ofService("A listed child's heap, without NATS", "a listed child, heap"),
       ],
