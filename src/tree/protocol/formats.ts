@@ -62,7 +62,7 @@ function isAcks(value: unknown): boolean {
 }
 
 /** Returns undefined unless the unpacked value is nil or a valid map of headers. */
-export function metaFromWire(value: unknown): Meta | null | undefined {
+function metaFromWire(value: unknown): Meta | null | undefined {
   if (value === null) return null;
   if (!(value instanceof Map) || value.size > META_ENTRIES_MAX) return undefined;
   for (const name of value.keys()) if (typeof name !== "string") return undefined;
