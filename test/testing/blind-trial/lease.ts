@@ -34,8 +34,8 @@ export const lease: Protocol<keyof typeof bugs> = {
   build(wiring, bug) {
     const top = wiring.part<Arbiter>("top");
     const raise = bug === "reusesToken" ? [] : top.set(({ context }) => ({ n: context.n + 1 }));
-    const leased = (worker: string, next: string) => ({
-      entry: top.tell(worker, "grant"),
+    const leased = (holder: string, next: string) => ({
+      entry: top.tell(holder, "grant"),
       after: { 5_000: { target: next, actions: raise } },
       on: { release: { guard: bug === "takesOldRelease" ? always : isCurrent, target: "free" } },
     });

@@ -1,13 +1,13 @@
 // A monitor raises alerts at a durable incident, which rings a live phone, and then a siren, until a person has seen it.
 import assert from "node:assert/strict";
-import { always, type Bug, isCurrent, type Protocol, repeat, type Step, SUCCEEDS } from "./protocol.js";
+import { always, type Bug, isCurrent, type Protocol, repeat, SUCCEEDS } from "./protocol.js";
 
 type Numbered = { n: number };
 const INCIDENT = "incident/db";
 
 const fresh = () => ({ seen: [] as number[], isSounding: false });
 const outside = fresh();
-const see = ({ context }: Step<Numbered>) => void (outside.seen = [...new Set([...outside.seen, context.n])]);
+const see = ({ context }: { context: Numbered }) => void (outside.seen = [...new Set([...outside.seen, context.n])]);
 
 const bugs = {
   // The monitor's repeats start the time to escalate again, which shows only when the phone is gone.

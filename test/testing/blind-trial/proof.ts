@@ -68,7 +68,7 @@ class ScriptedWiring extends Wiring {
     };
     const entry = [register, config.entry ?? []].flat();
     const scripted = { ...config, entry, on: { ...config.on, crash: { actions: crash } } };
-    return super.machine(name, scripted as Config<C>, { ...actors, work });
+    return super.machine(name, scripted, { ...actors, work });
   }
 
   end(name: string, hasFailed: boolean): void {

@@ -8,6 +8,7 @@
 //
 // SEEDS is a list such as 1,2,3. ONLY=lease or ONLY=lease.noFence selects runs, and PATHS=1 prints the failing paths.
 // A failed proof or a false alarm makes the exit code 1. A missed bug does not.
+// The proofs print a warning for each scripted crash, which NODE_NO_WARNINGS=1 hides.
 import { createNode } from "fractal-tree";
 import { type Here, NodeTestError, testNode } from "fractal-tree/testing";
 import { checkout } from "./checkout.js";
