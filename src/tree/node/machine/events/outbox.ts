@@ -1,5 +1,6 @@
 /**
- * Delivers the events that a node's machine sends to the machines of other nodes, with `sendToNode` or `sendParent`.
+ * Delivers the events of `sendToNode` and `sendParent` to the machines of other nodes. A node has one outbox for its own
+ * machine, and one for all its live and durable actors, whose caller it is.
  *
  * MOB1. Each target has one call in flight, which carries the events that have gathered. So no event overtakes another.
  * MOB2. An event is sent again only if it has certainly not been processed.
@@ -17,6 +18,7 @@ import { exponentialDelayMs } from "../../../../../machines/state/exponential-de
 import { runDetached } from "../../../../base/async-context.js";
 import { WrongStateError } from "../../../../base/errors.js";
 import { codeOf, propertyOf, textOf } from "../../../../base/mishaps.js";
+import { onAbort } from "../../../../base/shared-listeners.js";
 import { userCodeObserver } from "../../../../base/user-code-observer.js";
 import {
   MACHINE_SEND,
@@ -30,6 +32,8 @@ import { assertPath, parentPath, pathBelow, rootOf } from "../../../protocol/pat
 import { fittingClaim } from "../../../statechart/sender-claims.js";
 import { eventProblem } from "../../../statechart/view.js";
 import type { NodeCore } from "../../core/core.js";
+import { addServiceToCore } from "../../core/services.js";
+import { untilTrue } from "../../ending/shutdown.js";
 import type { NodeRuntime } from "../../runtime.js";
 import type { Waiters } from "../listed/addressee.js";
 import { DroppedEvents } from "./dropped-events.js";
@@ -49,12 +53,12 @@ const TO_ANY_NODE = { [ONE_WAY]: "" };
 const AWAY: ReadonlySet<string> = new Set(["UNAVAILABLE", "NOT_READY", "DRAINING", "OVERLOADED", "DEADLINE_EXCEEDED"]);
 
 interface OutboxOptions {
-  /** For each target. */
-  readonly eventsMax?: number;
   /** Whether the events come from the node's actors, and not from its own machine. */
   readonly isForActors?: boolean;
   readonly probe?: MachineProbe | undefined;
 }
+
+const outboxesOfActors = new WeakMap<NodeRuntime, Outbox>();
 
 export class Outbox {
   readonly #runtime: NodeRuntime;
@@ -72,6 +76,7 @@ export class Outbox {
   /** Where `sendParent` goes: the parent, or the pool's owner once the parent has proved to be a pool. */
   #parentPath: string;
   #hasWarnedOfRootName = false;
+  #isClosed = false;
   /** Null until the node begins to end. */
   #hasStoppedInOrder: boolean | null = null;
 
@@ -82,6 +87,19 @@ export class Outbox {
     this.#projections = projections;
     this.#dropped = new DroppedEvents(runtime, () => this.#isOrderlyStop());
     this.#parentPath = runtime.core.parentPath ?? "";
+    // Otherwise each call would add a listener to the signal, and remove it again.
+    onAbort(this.#end.signal, () => {});
+  }
+
+  /** Returns the outbox for the next event of one of the node's actors. `projections` are those of the node's machine. */
+  static ofActors(runtime: NodeRuntime, projections: Projections | null): Outbox {
+    const known = outboxesOfActors.get(runtime);
+    // An outbox sends for only a second after it was closed, and actors may go on for longer.
+    if (known !== undefined && !(known.#isClosed && known.isEmpty)) return known;
+    if (known === undefined) closeWithNode(runtime);
+    const outbox = new Outbox(runtime, projections, { isForActors: true });
+    outboxesOfActors.set(runtime, outbox);
+    return outbox;
   }
 
   get isEmpty(): boolean {
@@ -100,7 +118,8 @@ export class Outbox {
   /** Call it when the node begins to end. */
   close(): void {
     this.#isOrderlyStop();
-    if (!this.#core.isOver) this.#core.wait(() => this.#end.abort(), LAST_CALLS_MS); // MOB5
+    if (!this.#isClosed && !this.#core.isOver) this.#core.wait(() => this.#end.abort(), LAST_CALLS_MS); // MOB5
+    this.#isClosed = true;
   }
 
   /** False at a crash and during an outage. The beginning of the end decides, because every stop ends the sessions. */
@@ -125,6 +144,15 @@ export class Outbox {
       userCodeObserver.getStore()?.failed(`the machine at ${this.#core.path} cannot send an event`, error);
       this.#dropped.add(textOf(target ?? this.#parentPath), [{ event }], textOf(error)); // MOB4
     }
+  }
+
+  /** A singleton is below only one of the replicas, and an actor may be in any. So the actor sends to its alias. */
+  postForActor(target: string, event: AnyEventObject, actor: string | undefined): void {
+    const root = rootOf(this.#core.path);
+    const id = typeof target === "string" ? rootOf(target) : root;
+    const isToSingleton = id !== root && this.#runtime.owned.isSingleton(id);
+    this.post(isToSingleton ? `${root}.${target}` : target, event, actor);
+    if (this.#runtime.phase !== "running") this.close();
   }
 
   /** @throws InvalidPathError */
@@ -163,7 +191,7 @@ export class Outbox {
 
   #enqueue(path: string, queued: QueuedEvent): void {
     const queue = this.#queues.get(path) ?? this.#open(path);
-    if (!queue.add(queued)) this.#dropped.add(path, [queued], `${queue.size} events wait for that node already`);
+    if (!queue.add(queued)) this.#dropped.add(path, [queued], whyFull(queue));
     const listed = this.#projections?.calls;
     if (!listed || queued.addressee !== undefined || this.#childTowards(path) === "") return;
     this.#unaddressed.add(queue);
@@ -179,7 +207,8 @@ export class Outbox {
 
   /** The events of one step travel together, and not as a part of the call that has caused them. */
   #open(path: string): EventQueue {
-    const queue = new EventQueue(path, this.#options.eventsMax);
+    // A hundred thousand actors may send to one node at once, so only their bytes are bounded.
+    const queue = new EventQueue(path, this.#options.isForActors !== true);
     this.#queues.set(path, queue);
     this.#unsent.push(queue);
     if (this.#unsent.length === 1) this.#core.options.clock.defer(() => runDetached(() => this.#sendUnsent()));
@@ -197,8 +226,9 @@ export class Outbox {
 
   /** `heldCount` is the number of events in a call that a test has held until now. */
   #sendNext(queue: EventQueue, heldCount?: number): void {
+    if (queue.size === 0) return this.#remove(queue);
     // The step that has sent an event may also have listed its target.
-    if (queue.size > 0) this.#projections?.flush();
+    this.#projections?.flush();
     this.#dropExpired(queue);
     this.#dropped.add(queue.path, queue.takeOrphaned(), "the child that it was sent to is no longer listed"); // MOB8
     if (queue.size === 0) return this.#remove(queue);
@@ -297,12 +327,30 @@ export class Outbox {
     else this.#dropExpired(queue);
     if (queue.size === 0) return this.#remove(queue);
     queue.misses++;
+    const surplus = queue.takeSurplus();
+    this.#dropped.add(queue.path, surplus, whyFull(queue));
     core.wait(() => this.#sendNext(queue), exponentialDelayMs(RETRY_MIN_MS, RETRY_MAX_MS, queue.misses));
   }
 }
 
+/** The node's own children stop after `drain`, and its durable actors may take steps until `lastAnswers`. */
+function closeWithNode(runtime: NodeRuntime): void {
+  const { core } = runtime;
+  const current = (): Outbox => outboxesOfActors.get(runtime) as Outbox;
+  const finish = (): Promise<void> => {
+    const outbox = current();
+    outbox.close();
+    return untilTrue(core, () => outbox.isEmpty, { deadlineAtMs: () => Infinity, wait: core.wait.bind(core) });
+  };
+  addServiceToCore(core, { drain: finish, lastAnswers: finish, failing: () => current().close() });
+}
+
 function sendersOf(batch: readonly QueuedEvent[]): string {
   return JSON.stringify(batch.map(({ actor }) => actor ?? null));
+}
+
+function whyFull({ size }: EventQueue): string {
+  return `${size} events wait for that node already`;
 }
 
 function isAway(error: unknown): boolean {
