@@ -129,3 +129,7 @@ test("machine explain names the throwing line", async () => {
     expect(await cli("machine explain inn.latch")).toMatch(/\nthrown at jam \(.*ignored-events\.test\.ts:\d+:\d+\)\n/);
   });
 });
+
+test("machine send says that the current state has ignored the event", async () => {
+  expect(await cli("machine send inn.wicket close")).toBe("inn.wicket has ignored close, and its state is shut\n");
+});

@@ -43,6 +43,7 @@ async function watchedShop() {
   const lines = () => log.mock.calls.map(([line]) => JSON.parse(line));
   return {
     world,
+    add,
     removed: () => lines().flatMap(({ type, path }) => (type === "removed" ? [path] : [])),
     stateOf: (wanted: string) => lines().findLast(({ path }) => path === wanted).state,
     async [Symbol.asyncDispose]() {
@@ -86,4 +87,15 @@ test("watch reports a node as removed that does not join its parent's successor"
   shop.world.restart("shop.a");
   await shop.world.run(30_000);
   expect(new Set(shop.removed())).toEqual(new Set(["shop.a.x", "shop.a.x.leaf"]));
+});
+
+test("watch reports at once that a new parent has removed its child", async () => {
+  await using shop = await watchedShop();
+  const parent = shop.add("shop.b");
+  await shop.world.run(2_000);
+  void parent.startChild({ id: "job", machine: puppet() });
+  await shop.world.run(2_000);
+  void parent.terminateChild("job").then(() => parent.deleteChild("job"));
+  await shop.world.run(2_000);
+  expect(shop.removed()).toEqual(["shop.b.job"]);
 });

@@ -104,6 +104,8 @@ export interface CountQuestion extends LiveFilter {
   readonly type: "count";
   /** Null for all kinds. */
   readonly kind: string | null;
+  /** For the tools: an actor that waits for its restart counts as `(crashed)`, not in its last state. 0.11.0 ignores it. */
+  readonly marksCrashes?: boolean;
 }
 
 /** One kind in one replica. */

@@ -9,6 +9,7 @@ import { askRoot } from "./locator.js";
 import {
   type Address,
   keyOf,
+  type CountQuestion,
   type KindTally,
   type LargestRooms,
   type ListPage,
@@ -48,13 +49,14 @@ const ONE_ATTEMPT_MAX_MS = 2_000;
 /** Counts the actors of one kind, or of all kinds that have any; sorted by kind. @throws ActorError, WrongStateError */
 export function countLive(
   endpoint: Endpoint,
-  { kind = null, states = [], tags = [] }: Partial<LiveFilter> & { readonly kind?: string | null } = {},
+  { kind = null, states = [], tags = [], marksCrashes = false }: Partial<Omit<CountQuestion, "type">> = {},
   options: LiveCallOptions = {},
 ): Promise<LiveKindCount[]> {
   const client = clientOf(endpoint);
+  const question: CountQuestion = { type: "count", kind, states, tags, marksCrashes };
   return client.read(kind ?? "*", options, async (signal) => {
     const talliesAt = async (replica: string): Promise<ReplicaTally[]> => {
-      const tallies = await readAt<KindTally[]>(client, replica, { type: "count", kind, states, tags }, signal);
+      const tallies = await readAt<KindTally[]>(client, replica, question, signal);
       return (tallies ?? []).map((tally) => ({ ...tally, replica }));
     };
     const all = (await Promise.all((await hostsOf(client, kind)).map(talliesAt)))

@@ -2,7 +2,8 @@
  * Decides whether a node that has left a view of the tree has ended. A view lists nothing below a node without a session,
  * so after an outage or a parent's crash it lacks nodes that still run, until they have joined again.
  *
- * A parent is _steady_ if the same incarnation has been in view for `REJOIN_MS`. Only its word counts that a child is gone.
+ * A parent is _steady_ if the same incarnation has been in view for `REJOIN_MS`. Its word counts that a child is gone.
+ * So does that of a parent which has itself added the child to the view, and has been in view ever since.
  */
 import type { TreeRow } from "../../index.js";
 import { parentPath } from "../../tree/protocol/path.js";
@@ -19,6 +20,8 @@ interface Presence {
 export class AbsentNodes {
   readonly #rows: ReadonlyMap<string, TreeRow>;
   readonly #presences = new Map<string, Presence>();
+  /** When each node has last entered the view, by path. */
+  readonly #addedAtMs = new Map<string, number>();
   /** The last rows of the nodes that may still run, by path. */
   readonly #absent = new Map<string, TreeRow>();
 
@@ -34,7 +37,8 @@ export class AbsentNodes {
   /** Call it for each new or changed row. `isCurrent` is false if the row may be outdated. */
   see(row: TreeRow, isCurrent: boolean, nowMs: number): void {
     const { path, epoch, link, unseen, state } = row;
-    this.#absent.delete(path);
+    const wasAbsent = this.#absent.delete(path);
+    if (wasAbsent || !this.#addedAtMs.has(path)) this.#addedAtMs.set(path, nowMs);
     const hasSession = link === "opening" || link === "alive" || link === "suspect";
     const isInView = isCurrent && hasSession && unseen === "" && state !== "DISCONNECTED";
     if (!isInView) this.#presences.delete(path);
@@ -50,7 +54,10 @@ export class AbsentNodes {
   /** Returns the paths of the absent nodes that have ended, and forgets them. */
   takeEnded(nowMs: number): string[] {
     const ended = [...this.#absent.values()].filter((row) => this.#hasEnded(row, nowMs)).map(({ path }) => path);
-    for (const path of ended) this.#absent.delete(path);
+    for (const path of ended) {
+      this.#absent.delete(path);
+      this.#addedAtMs.delete(path);
+    }
     return ended;
   }
 
@@ -62,6 +69,6 @@ export class AbsentNodes {
     const parent = this.#rows.get(above);
     if (parent === undefined || parent.link === "left") return true;
     const sinceMs = this.#presences.get(above)?.sinceMs ?? Infinity;
-    return nowMs - sinceMs >= REJOIN_MS;
+    return nowMs - sinceMs >= REJOIN_MS || (this.#addedAtMs.get(path) ?? -Infinity) >= sinceMs;
   }
 }

@@ -1,7 +1,12 @@
 /** One node, the incidents of the tree, and what is done to nodes. */
 import { CommandError, InvalidOptionError, WrongStateError } from "../../base/errors.js";
 import { isReservedName } from "../../tree/protocol/direct.js";
-import { type NodeAction, type NodeDetail, nodeOperations } from "../../tree/node/operating/node-operations.js";
+import {
+  KEPT_INCIDENTS,
+  type NodeAction,
+  type NodeDetail,
+  nodeOperations,
+} from "../../tree/node/operating/node-operations.js";
 import type { Operation } from "../../tree/node/options/operation.js";
 import { lastToken, parentPath } from "../../tree/protocol/path.js";
 import { param } from "./params.js";
@@ -41,7 +46,7 @@ export const NODE_READINGS = {
   }),
 
   incidents: reading({ path: param.optional(param.path) }, (source, { path = source.root }) =>
-    ask(source, source.root, nodeOperations.incidents, { path }),
+    ask(source, source.root, KEPT_INCIDENTS, { path, withDrops: true }),
   ),
 };
 

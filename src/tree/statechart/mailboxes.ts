@@ -10,14 +10,21 @@ export interface Mail {
 }
 
 export class Mailboxes {
-  readonly #byActor = new WeakMap<object, Mail[]>();
+  /** Null for an actor that has ended. */
+  readonly #byActor = new WeakMap<object, Mail[] | null>();
 
   /** An actor processes `xstate.init` before the events that it got before its start. */
   add({ actorRef, event, sourceRef }: Extract<InspectionEvent, { type: "@xstate.event" }>): void {
+    if (this.#byActor.get(actorRef) === null) return;
     const mails = this.#byActor.get(actorRef) ?? [];
     this.#byActor.set(actorRef, mails);
     if (event.type === "xstate.init") mails.unshift({ event, source: sourceRef });
     else mails.push({ event, source: sourceRef });
+  }
+
+  /** XState still reports the events for an actor that has ended, and nothing would ever take them. */
+  close(actor: object): void {
+    this.#byActor.set(actor, null);
   }
 
   /** The event that the actor is processing, if it was sent to it. */

@@ -6,7 +6,8 @@ import { durableKindNames } from "../../../src/actors/kind/declared-kinds.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { outboxOf } from "../../../src/actors/live/outbox.js";
 import { liveKind, sendToActor } from "../../../src/app.js";
-import { createNode, machineAt, nodeOf, nodeOperations, sendToNode } from "../../../src/index.js";
+import { createNode, machineAt, nodeOf, sendToNode } from "../../../src/index.js";
+import { KEPT_INCIDENTS } from "../../../src/tree/node/operating/node-operations.js";
 import { testApp } from "../../../src/testing/index.js";
 import { Fleet } from "../../app/singleton-fleet.js";
 import { puppet } from "../../tree/machine-node/stage.js";
@@ -213,7 +214,7 @@ describe("a live receiver", () => {
     outboxOf(site);
     await tell("shop.site.bell", "go");
     await world.run(15_000);
-    const incidents = await cluster.settle(site.call("shop", nodeOperations.incidents, {}));
+    const incidents = await cluster.settle(site.call("shop", KEPT_INCIDENTS, { withDrops: true }));
     expect(incidents.filter(({ kind }) => kind === "drop")).toMatchObject([{ path: "shop.site.bell" }]);
   });
 

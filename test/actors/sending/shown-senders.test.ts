@@ -1,6 +1,6 @@
 /** Operators see which machine has sent an event, for each pair of supervised, live and durable machines. */
 import { describe, expect, it } from "vitest";
-import { type AnyStateMachine, createMachine } from "xstate";
+import { type AnyEventObject, type AnyStateMachine, createMachine } from "xstate";
 import { actorKind, actors } from "../../../src/actors.js";
 import { KindHandle } from "../../../src/actors/cluster/actors-of.js";
 import { LiveKindHandle } from "../../../src/actors/live/live-actors-of.js";
@@ -101,6 +101,48 @@ it("an event that fills most of a message arrives without a sender", async () =>
   await made.world.run(5_000);
   expect(made.logged("machine.dropped")).toEqual([]);
   expect(await reader(made).node()).toEqual([undefined]);
+});
+
+it("an actor can send an event as large as its node's machine can", async () => {
+  const made = await tree();
+  const machine = sender(
+    sendToNode("shop.host", ({ event }) => ({ type: "note", n: "x".repeat((event as AnyEventObject)["n"]) })),
+  );
+  const site = await made.add("site", { machine });
+  const phone = await made.cluster.settle(liveActors(site).of(liveKind("phone", machine)).start("y"));
+  const countNotes = async (): Promise<number> => (await reader(made).node()).length;
+  let [fitting, tooLarge] = [0, runtimeOf(site).core.maxBodyBytes()];
+  while (tooLarge - fitting > 1) {
+    const [n, before] = [Math.floor((fitting + tooLarge) / 2), await countNotes()];
+    await made.tell("shop.site", "go", n);
+    if ((await countNotes()) > before) fitting = n;
+    else tooLarge = n;
+  }
+  const before = await countNotes();
+  await made.cluster.settle(phone.send({ ...GO, n: fitting }));
+  await made.world.run(5_000);
+  expect(await countNotes()).toBe(before + 1);
+});
+
+it("the tools count a live actor that waits for its restart as crashed, and a program in its state", async () => {
+  const { cluster, add } = await tree();
+  const jam = (): never => JSON.parse("jammed") as never;
+  const machine = createMachine({ initial: "idle", states: { idle: { on: { go: { actions: jam } } } } });
+  const phones = liveActors(await add("site")).of(liveKind("phone", machine, { restart: "transient" }));
+  const phone = await cluster.settle(phones.start("y"));
+  await cluster.settle(phones.count());
+  // Each backoff is longer.
+  for (let crashes = 0; crashes < 3; crashes++) await cluster.settle(phone.send(GO).catch(() => {}));
+  const observer = new Observer(cluster.root);
+  const [kind, page, count] = await cluster.settle(
+    Promise.all([
+      observer.read("liveKind", { kind: "phone" }),
+      observer.read("liveActors", { kind: "phone", state: "(crashed)" }),
+      phones.count(),
+    ]),
+  );
+  expect([kind.byState, count.byState]).toEqual([{ "(crashed)": 1 }, { idle: 1 }]);
+  expect(JSON.stringify(page)).toContain('"id":"y"');
 });
 
 it("a durable actor shows its plain callers, and forgets its senders when it sleeps", async () => {

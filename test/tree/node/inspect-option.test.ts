@@ -1,7 +1,9 @@
 /** What the option `inspect` shows, as Stately's own converter reads it. */
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { createInspector } from "@statelyai/inspect";
 import { expect, test, vi } from "vitest";
-import { createMachine, type InspectionEvent, sendTo } from "xstate";
+import { type AnyActorRef, createMachine, type InspectionEvent, sendTo } from "xstate";
 import { machineAt } from "../../../src/index.js";
 import { SEQUENCE } from "../../../src/tree/protocol/sequence.js";
 import { World } from "./kit.js";
@@ -76,6 +78,7 @@ function fail(): never {
 test.for([
   ["an action", { on: { knot: { actions: fail } } }, ["error knot"]],
   ["a guard", { on: { knot: { guard: fail } } }, ["error knot"]],
+  ["an async action", { on: { knot: { actions: () => Promise.resolve().then(fail) } } }, ["error xstate.error.action"]],
   [
     "a deferred effect",
     { on: { knot: { actions: sendTo(() => ({ _send: fail }) as never, { type: "x" } as never) } } },
@@ -136,3 +139,24 @@ test.for([null, 500])(
     expect(seen.join()).not.toContain("hunter2");
   },
 );
+
+test.for([
+  ["finished", { type: "final" }],
+  ["failed", { entry: fail }],
+] as const)("keeps no event that was sent to a child that has %s", async ([, end]) => {
+  setFlagsFromString("--expose-gc");
+  const world = new World();
+  const bit = createMachine({ initial: "on", states: { on: { on: { wear: "off" } }, off: end } });
+  const machine = createMachine({ invoke: { id: "bit", src: bit, onError: { actions: () => {} } } });
+  let child: AnyActorRef | undefined;
+  const inspect = ({ actorRef }: InspectionEvent): void => {
+    if ((actorRef as AnyActorRef).id === "bit") child = actorRef as AnyActorRef;
+  };
+  await world.up(world.node({ path: "shop", inspect, children: [{ id: "a", machine }] }));
+  child?.send({ type: "wear" });
+  const event = new WeakRef({ type: "turn" });
+  child?.send(event.deref());
+  await new Promise(setImmediate);
+  (runInNewContext("gc") as () => void)();
+  expect([child?.id, event.deref()]).toEqual(["bit", undefined]);
+});

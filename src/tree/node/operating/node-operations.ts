@@ -2,7 +2,7 @@
 import type { Strategy } from "../../../../machines/supervision/child-spec.js";
 import type { LinkState } from "../../../../machines/node/link.js";
 import type { RouteRefusal } from "../../protocol/direct.js";
-import type { Incident } from "../../protocol/incident.js";
+import type { Incident, KeptIncident } from "../../protocol/incident.js";
 import type { AbandonedHandler } from "../core/abandoned-handlers.js";
 import type { LoggedEvent } from "../core/last-events.js";
 import type { NodeHold } from "../handlers/hold.js";
@@ -136,6 +136,15 @@ function builtIn<Input, Output>(name: string): Operation<Input, Output> {
 }
 
 const action = builtIn<NodeActionInput, NodeActionResult>;
+
+export interface IncidentsQuestion {
+  readonly path?: string;
+  /** A node of 0.11.0 ignores it. */
+  readonly withDrops?: boolean;
+}
+
+/** `nodeOperations.incidents`, as the tools call it. */
+export const KEPT_INCIDENTS = builtIn<IncidentsQuestion, readonly KeptIncident[]>("incidents");
 
 /**
  * The operations that every node has for its operators. They pass full queues and need no readiness, only a session. A call fails

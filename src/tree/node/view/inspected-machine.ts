@@ -2,7 +2,7 @@
  * Reports a user's machine and its children to the option `inspect`. XState reports no snapshot for a step that throws,
  * and an active one for a step whose deferred effect throws. An inspector would show such an actor as running for ever.
  */
-import type { AnyActorRef, AnyEventObject, InspectionEvent, Snapshot } from "xstate";
+import type { AnyActorRef, AnyEventObject, InspectedSnapshotEvent, InspectionEvent, Snapshot } from "xstate";
 import { Mailboxes } from "../../statechart/mailboxes.js";
 import type { Inspect } from "../options/options.js";
 import { createMachineView, withViews } from "./actor-views.js";
@@ -30,7 +30,7 @@ class InspectedMachine {
     const actor = event.actorRef as AnyActorRef;
     if (event.type === "@xstate.actor") this.#add(actor);
     if (event.type === "@xstate.event") this.#mailboxes.add(event);
-    if (event.type === "@xstate.snapshot") this.#mailboxes.take(actor, event.event);
+    if (event.type === "@xstate.snapshot") this.#stepped(actor, event);
     if (event.type === "@xstate.snapshot" && this.#failed.has(actor)) this.#showFailure(actor, event.event);
     else this.#tree.report(this.#path, withViews(event));
   }
@@ -40,9 +40,16 @@ class InspectedMachine {
     actor.subscribe({ error: () => this.#awaitSnapshot(actor) });
   }
 
+  /** The snapshot of `fromTransition` stays active at its stop. */
+  #stepped(actor: AnyActorRef, { event, snapshot }: InspectedSnapshotEvent): void {
+    if (snapshot.status === "active" && event.type !== "xstate.stop") this.#mailboxes.take(actor, event);
+    else this.#mailboxes.close(actor);
+  }
+
   /** If XState reports a snapshot, it does so before the step returns. */
   #awaitSnapshot(actor: AnyActorRef): void {
     const event = this.#mailboxes.currentOf(actor)?.event ?? { type: "xstate.stop" };
+    this.#mailboxes.close(actor);
     this.#failed.add(actor);
     queueMicrotask(() => this.#showFailure(actor, event));
   }

@@ -28,6 +28,7 @@ import {
   RESTARTS,
   SENDERS,
 } from "../../../protocol/machine-events.js";
+import type { Meta } from "../../../protocol/messages.js";
 import { assertPath, parentPath, pathBelow, rootOf } from "../../../protocol/path.js";
 import { fittingClaim } from "../../../statechart/sender-claims.js";
 import { eventProblem } from "../../../statechart/view.js";
@@ -51,6 +52,7 @@ const LAST_CALLS_MS = 1_000;
 const TO_ANY_NODE = { [ONE_WAY]: "" };
 /** The rejections of a target that may take the call later. */
 const AWAY: ReadonlySet<string> = new Set(["UNAVAILABLE", "NOT_READY", "DRAINING", "OVERLOADED", "DEADLINE_EXCEEDED"]);
+const TOO_LARGE: ReadonlySet<unknown> = new Set(["PAYLOAD_TOO_LARGE", "TOO_LARGE_FOR_HOP"]);
 
 interface OutboxOptions {
   /** Whether the events come from the node's actors, and not from its own machine. */
@@ -292,8 +294,13 @@ export class Outbox {
     const timeoutMs = Math.ceil(Math.max(timeoutMinMs, first.untilMs - this.#core.now())); // MOB6
     const address = first.isForParent ? { [ONE_WAY]: path } : TO_ANY_NODE;
     const headers = first.restarts === 0 ? address : { ...address, [RESTARTS]: String(first.restarts) };
-    const meta = this.#options.isForActors === true ? { ...headers, [SENDERS]: sendersOf(batch) } : headers;
-    return this.#runtime.caller.call(path, MACHINE_SEND, input, { timeoutMs, signal: this.#end.signal, meta });
+    const call = (meta: Meta): Promise<OneWayAnswer | undefined> =>
+      this.#runtime.caller.call(path, MACHINE_SEND, input, { timeoutMs, signal: this.#end.signal, meta });
+    if (this.#options.isForActors !== true) return call(headers);
+    const answer = call({ ...headers, [SENDERS]: sendersOf(batch) });
+    if (first.actor !== undefined) return answer;
+    // Even a header without a name is too much for the largest events. Their receiver then names this node.
+    return answer.catch((error: unknown) => (TOO_LARGE.has(codeOf(error)) ? call(headers) : Promise.reject(error)));
   }
 
   #answered(queue: EventQueue, batch: readonly QueuedEvent[], answer: OneWayAnswer | undefined): void {
