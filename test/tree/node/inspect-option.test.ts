@@ -152,7 +152,8 @@ test.for([
   const inspect = ({ actorRef }: InspectionEvent): void => {
     if ((actorRef as AnyActorRef).id === "bit") child = actorRef as AnyActorRef;
   };
-  await world.up(world.node({ path: "shop", inspect, children: [{ id: "a", machine }] }));
+  const children = [{ id: "a", machine }];
+  await world.up(world.node({ path: "shop", inspect, children }));
   child?.send({ type: "wear" });
   const event = new WeakRef({ type: "turn" });
   child?.send(event.deref());
