@@ -22,11 +22,6 @@ export function declaredKind(name: string): DeclaredKind | undefined {
   return byName.get(name);
 }
 
-/** Finds a kind by its machine's definition, which `provide` keeps. */
-export function kindWithConfig(config: unknown): DeclaredKind | undefined {
-  return [...byName.values()].find(({ machine }) => machine.config === config);
-}
-
 /** Returns the declared name of which an undeclared one is probably a misspelling. `order-v2` is none of `order-v1`. */
 export function kindMeantBy(name: string): string | undefined {
   if (byName.has(name)) return undefined;

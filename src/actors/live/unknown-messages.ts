@@ -4,11 +4,11 @@
  */
 import { propertyOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { machineHostsOfSystems } from "../../tree/node/machine/events/sending.js";
 import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/events/unknown-events.js";
 import { isMachine } from "../../tree/statechart/describe.js";
 import { hostOf } from "../../tree/statechart/host.js";
-import { type DeclaredKind, kindWithConfig } from "../kind/declared-kinds.js";
+import { actorNameOf } from "../../tree/statechart/sender-claims.js";
+import type { DeclaredKind } from "../kind/declared-kinds.js";
 
 /** `args` are those of the sending action. `kind` is undefined if this process does not declare it. */
 export function logIfUnknownTo(kind: DeclaredKind | undefined, event: unknown, args: unknown): void {
@@ -20,8 +20,7 @@ export function logIfUnknownTo(kind: DeclaredKind | undefined, event: unknown, a
   const host = hostOf(system);
   const core = host && coreOf(host);
   if (core === undefined) return;
-  const config = propertyOf(propertyOf(propertyOf(args, "self"), "logic"), "config");
-  const sender = machineHostsOfSystems.has(system) ? undefined : kindWithConfig(config);
-  const from = sender === undefined ? core.path : `the kind ${sender.name}`;
+  const [senderKind] = actorNameOf(system)?.split("/", 1) ?? [];
+  const from = senderKind === undefined ? core.path : `the kind ${senderKind}`;
   logUnknownEvent(core, kind.machine, { type, from, to: `the kind ${kind.name}` });
 }

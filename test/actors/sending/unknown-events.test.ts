@@ -86,6 +86,8 @@ describe.each(["durable", "live"])("a %s receiver", (kindOfReceiver) => {
       const zone = kindOfReceiver === "live" ? liveKind(name, handling("enter")) : actorKind(name, handling("enter"));
       const machine = forwarding((event) => sendToActor(zone, "z", event));
       const robot = actorKind("robot", kindOfSender === "durable" ? machine : handling());
+      // Another kind with the same machine must not be taken for the sender.
+      actorKind("twin", machine);
       const actors = kindOfReceiver === "live" ? [robot] : [robot, zone as typeof robot];
       await using app = await testApp({ name: "floor", logger, actors });
       const go = { type: "go", sent: "entre" };
