@@ -24,6 +24,8 @@ it.for([true, false])("broadcasts of a stopping root arrive in order (it had mem
   const tasks = report.handler(async (): Promise<null> => {
     running++;
     await eventually(() => expect(runtimeOf(worker.node).core.isLeaving).toBe(true));
+    // The sale ends by itself, so only this wait orders the two senders.
+    if (hadMembers) await eventually(() => expect(heard).toEqual(["sold"]));
     await lobbyOf(worker).broadcast(say(1));
     for (const n of [2, 3]) void lobbyOf(worker).broadcast(say(n));
     return null;
