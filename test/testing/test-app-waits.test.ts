@@ -79,6 +79,7 @@ describe("pass", () => {
   });
 
   it("logs messages to a misspelled kind", async () => {
+    actorKind("order", createMachine({}));
     const machine = createMachine({ entry: sendToActor("ordr", "o-1", { type: "pay" }) });
     const [kind, { logger, warnings }] = [actorKind("cart", machine), recorder()];
     await using app = await start({ actors: [kind], logger });
@@ -87,7 +88,11 @@ describe("pass", () => {
     expect(warnings).toMatchObject([{ event: "actor.undelivered", to: "ordr" }]);
     await app.live.of(liveKind("cart", machine)).start("c");
     await app.pass(60_000);
-    expect(warnings).toMatchObject([{}, { event: "live.messagesWaiting", kind: "ordr" }]);
+    expect(warnings).toMatchObject([
+      {},
+      { event: "live.unknownKind", kind: "ordr" },
+      { event: "live.messagesWaiting", kind: "ordr" },
+    ]);
   });
 
   it.each([{}, { needs: [] }])("does not wait for the executor of a cancelled step %o", async (place) => {
