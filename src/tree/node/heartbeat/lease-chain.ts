@@ -3,7 +3,8 @@
  * (lease.ts). But a parent in the same thread stalls together with its child, and would confirm the child at once. So
  * the child obeys the lease of its _head_: its highest ancestor in this thread, or the node itself if it has none.
  *
- * `permits`, `permitsRelay` and `permitsDocument` decide. What they hold back is tried again at `resume`.
+ * Work waits for one of two reasons. The head's lease may be in doubt, which `mayStart` judges. Or the process is in an
+ * _outage_: it has lost its server, while the sessions within its thread go on. What waits is tried again at `resume`.
  *
  * LSC1. A node starts a handler only while its head's lease is valid, and none once the head was fenced.
  * LSC2. A root or an autonomous node is always a head, and its stalls hold up no descendant.
@@ -33,14 +34,18 @@ export interface LeaseChainPort {
 }
 
 /**
- * - `unconfirmed`: the head has stalled, and its parent has not answered since.
- * - `paused`: the head has no parent, and its policy is `pause`.
+ * - `stalled`: the head's process has stood still, and its parent has not answered since.
+ * - `stalledOrphan`: the same, and the head has no session in which to ask.
+ * - `paused`: the head has no session with a parent, and its policy is `pause`.
  * - `revoked`: the head has ended, and another process has or may have its path.
  */
-type HeadState = "valid" | "unconfirmed" | "paused" | "revoked";
+type HeadState = "valid" | "stalled" | "stalledOrphan" | "paused" | "revoked";
 
-/** Whose calls may start: those of all callers, of the nodes in the head's subtree, or none. */
-type Admitted = "all" | "subtree" | "none";
+/** Who has made a call: the called node itself, another node of the head's subtree, or one behind the head's parent. */
+type Caller = "self" | "subtree" | "outside";
+
+/** The option `onOrphaned` of the head and the called node, if they agree on it. */
+type Policy = NodeCore["options"]["onOrphaned"] | "mixed";
 
 /** The calls of so many unconfirmed stalls in a row may wait to be relayed. */
 const STALLS_MAX = 4;
@@ -72,10 +77,9 @@ export class LeaseChain {
 
   /** Whether this call's handler may start now. If not, the node's work is resumed once that may have changed. */
   permits(call: Call, nowMs: number): boolean {
-    const waitsForServer = this.#waitsForServer(call);
-    // A head has checked its own lease already.
-    if (!waitsForServer && (this.#parent === null || this.#headPermits(call, nowMs))) return true;
-    if (waitsForServer) this.#holdsForOutage = true;
+    const obstacle = this.#obstacleTo(call, nowMs);
+    if (obstacle === "none") return true;
+    if (obstacle === "outage") this.#holdsForOutage = true;
     this.#wait();
     return false;
   }
@@ -113,7 +117,7 @@ export class LeaseChain {
    */
   relaysMax(call: Call): number {
     const { queueMax } = this.#node.core.options;
-    if (this.#isFromSubtree(call)) return queueMax;
+    if (this.#callerOf(call) !== "outside") return queueMax;
     const head = this.#head().#node.core.options;
     return Math.max(queueMax, STALLS_MAX * (head.concurrency + head.queueMax));
   }
@@ -160,10 +164,18 @@ export class LeaseChain {
     return this.#parent !== null && this.#parent.#isInReplica;
   }
 
+  #obstacleTo(call: Call, nowMs: number): "none" | "outage" | "head" {
+    if (this.#waitsForServer(call)) return "outage";
+    // A head has checked its own lease already.
+    return this.#parent === null || this.#headPermits(call, nowMs) ? "none" : "head";
+  }
+
   #headPermits(call: Call, nowMs: number): boolean {
     const head = this.#head();
-    const admitted = admittedCallers(head.#stateAsHead(nowMs), head.#node, this.#node);
-    return admitted === "all" || (admitted === "subtree" && this.#isFromSubtree(call));
+    const state = head.#stateAsHead(nowMs);
+    if (state === "valid") return true;
+    const isReplica = head.#node.core.options.supervision.isOfReplica;
+    return mayStart(state, this.#callerOf(call), this.#policy, { isReplica });
   }
 
   #stateAsHead(nowMs: number): HeadState {
@@ -171,28 +183,28 @@ export class LeaseChain {
     if (core.options.autonomous || lease.isOfRoot) return "valid"; // LSC2
     if (this.#isRevoked) return "revoked";
     if (core.isOver || lease.isValid(pulse.latenessMs(nowMs))) return "valid";
-    return lease.isUnconfirmed ? "unconfirmed" : "paused";
+    if (!lease.isUnconfirmed) return "paused";
+    return lease.isOrphaned ? "stalledOrphan" : "stalled";
   }
 
   /** Whether a call from another node of the subtree must wait for the end of an outage (LSC7). */
   #waitsForServer(call: Call): boolean {
-    const own = this.#node.core;
-    if (own.localSessions === null) return false;
+    if (this.#node.core.localSessions === null || this.#policy === "continue") return false;
     const { core: head, lease } = this.#head().#node;
-    if (head.options.onOrphaned === "continue" && own.options.onOrphaned === "continue") return false;
-    if (head.isOver || this.#isInReplica) return false; // LSC3
-    if (!this.#isFromSubtree(call) || this.#callerOf(call) === own.path) return false;
+    if (head.isOver || this.#isInReplica || this.#callerOf(call) !== "subtree") return false; // LSC3
     return lease.checkCutOff();
   }
 
-  /** False for a call that has come through the head's parent. */
-  #isFromSubtree(call: Call): boolean {
-    const caller = this.#callerOf(call);
-    return caller !== null && pathBelow(this.#head().#node.core.path, caller) !== null;
+  get #policy(): Policy {
+    const { onOrphaned } = this.#node.core.options;
+    return onOrphaned === this.#head().#node.core.options.onOrphaned ? onOrphaned : "mixed";
   }
 
-  #callerOf({ origin }: Call): string | null {
-    return origin === null ? this.#node.core.commander : origin.caller;
+  #callerOf({ origin }: Call): Caller {
+    const { core } = this.#node;
+    const path = origin === null ? core.commander : origin.caller;
+    if (path === core.path) return "self";
+    return path !== null && pathBelow(this.#head().#node.core.path, path) !== null ? "subtree" : "outside";
   }
 
   /** Joins the waiting children of each ancestor, because any of them may become the head. */
@@ -209,11 +221,22 @@ export class LeaseChain {
   }
 }
 
-function admittedCallers(state: HeadState, head: LeaseChainPort, called: LeaseChainPort): Admitted {
-  if (state === "valid") return "all";
-  if (state === "revoked") return "none"; // LSC1
-  const bothPause = head.core.options.onOrphaned === "pause" && called.core.options.onOrphaned === "pause";
-  if (state === "paused" && !bothPause) return "all"; // LSC6
-  if (head.core.options.supervision.isOfReplica) return "subtree"; // LSC3
-  return head.lease.isOrphaned && !bothPause ? "subtree" : "none"; // LSC6
+/** Whether a call may start below a head whose lease is not valid. */
+function mayStart(
+  state: Exclude<HeadState, "valid">,
+  caller: Caller,
+  policy: Policy,
+  head: { readonly isReplica: boolean },
+): boolean {
+  if (state === "revoked") return false; // LSC1
+  const isInner = caller !== "outside";
+  if (isInner && head.isReplica) return true; // LSC3
+  switch (state) {
+    case "stalled":
+      return false; // LSC1
+    case "stalledOrphan":
+      return isInner && policy !== "pause"; // LSC6
+    case "paused":
+      return policy !== "pause"; // LSC6
+  }
 }
