@@ -231,12 +231,7 @@ function mayStart(
   if (state === "revoked") return false; // LSC1
   const isInner = caller !== "outside";
   if (isInner && head.isReplica) return true; // LSC3
-  switch (state) {
-    case "stalled":
-      return false; // LSC1
-    case "stalledOrphan":
-      return isInner && policy !== "pause"; // LSC6
-    case "paused":
-      return policy !== "pause"; // LSC6
-  }
+  if (state === "stalled") return false; // LSC1
+  if (state === "stalledOrphan") return isInner && policy !== "pause"; // LSC6
+  return policy !== "pause"; // LSC6
 }
