@@ -12,6 +12,11 @@ function obeysMaxIterations(): boolean {
   return xstate.createActor(machine).getSnapshot().status === "error";
 }
 
+function triesWildcardAfterGuard(): boolean {
+  const machine = xstate.createMachine({ on: { go: { guard: () => false }, "*": { actions: () => {} } } });
+  return xstate.createActor(machine).getSnapshot().can({ type: "go" });
+}
+
 export const XSTATE_HAS = {
   /** States with `route`, which the event `xstate.route` enters. */
   routes: withRoute.root.transitions.has("xstate.route"),
@@ -21,4 +26,6 @@ export const XSTATE_HAS = {
   snapshotReaders: "mapState" in xstate && "select" in xstate.Actor.prototype,
   /** A machine's `options.maxIterations`. */
   maxIterations: obeysMaxIterations(),
+  /** A wildcard takes an event that the guard of its exact transition has refused. */
+  wildcardFallback: triesWildcardAfterGuard(),
 };

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { and, createActor, createMachine, not, or, stateIn } from "xstate";
 import { createMachine as createOldestMachine } from "xstate-oldest";
 import { recordedRefusal } from "../../../src/tree/statechart/refusing-guards.js";
+import { XSTATE_HAS } from "../../support/xstate-features.js";
 
 const guards = { paid: () => false, stocked: () => false, open: () => false, locked: () => true };
 const when = (guard: unknown) => ({ guard, actions: () => {} });
@@ -38,6 +39,7 @@ test.for<[string, object, string[] | undefined]>([
 
 test("names a wildcard's guard beside an exact type only if that XState tries it", () => {
   const config = { on: { go: when("paid"), "*": when("open") } } as never;
-  expect(recordedRefusal(createMachine(config), {}, "go").refusedBy).toEqual(["paid", "open"]);
+  const tried = XSTATE_HAS.wildcardFallback ? ["paid", "open"] : ["paid"];
+  expect(recordedRefusal(createMachine(config), {}, "go").refusedBy).toEqual(tried);
   expect(recordedRefusal(createOldestMachine(config) as never, {}, "go").refusedBy).toEqual(["paid"]);
 });
