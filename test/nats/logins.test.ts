@@ -24,6 +24,14 @@ const withPassword = (password: string): string =>
 const RIGHT = { user: "u", pass: "right-secret" };
 const WRONG = { user: "u", pass: "wrong-secret" };
 
+/** The first line that a server sends to a client. */
+async function greetingOf({ port }: NatsServer): Promise<string> {
+  const socket = createConnection(port, "127.0.0.1");
+  const [line] = await once(socket, "data");
+  socket.destroy();
+  return String(line);
+}
+
 async function connectionsOf({ monitoringUrl }: NatsServer): Promise<number> {
   const varz = (await (await fetch(`${monitoringUrl}/varz`)).json()) as { total_connections: number };
   return varz.total_connections;
@@ -85,6 +93,8 @@ describe("at a cluster", () => {
     expect.assert(odd !== undefined);
     await odd.restart({ config: odd.config.replace(RIGHT.pass, "other") });
     await cluster.whole();
+    // A newer server lists a route before it announces that peer to clients.
+    await eventually(async () => expect(await greetingOf(odd)).toMatch(/"connect_urls":\[[^\]]*,/));
     expect((await connect(odd.url, RIGHT)).connected).toBe(true);
     const said = await examined(
       { NATS_URL: cluster.urls.join(), NATS_USER: "u", NATS_PASSWORD: RIGHT.pass },
