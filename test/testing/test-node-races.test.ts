@@ -13,16 +13,11 @@ import {
 } from "xstate";
 import { callTree, createNode, nodeChildren, nodeDocument, sendToNode } from "../../src/index.js";
 import { type Here, testNode } from "../../src/testing/index.js";
+import { failureOf, tree } from "./generated-kit.js";
 
 type Check = NonNullable<NonNullable<Parameters<typeof testNode>[1]>["check"]>;
 
 const RACES = { subtree: true, races: true };
-const failureOf = (test: Promise<unknown>): Promise<string> =>
-  test.then(
-    () => "",
-    (error: Error) => error.message,
-  );
-const tree = (options: object) => (here: Here) => createNode({ path: "top", ...options, ...here });
 
 describe("an answer that crosses a repeated request", () => {
   const desk = createMachine({
