@@ -190,7 +190,7 @@ export class ListedChildren {
   #keep(child: Addressee, entry: ListedChild): void {
     const waiting = this.next.get(child.id);
     const isDeclared = waiting !== child;
-    // Setting it anew puts `next` into the list's order.
+    // Setting it again puts `next` into the list's order.
     this.next.delete(child.id);
     if (!isDeclared) this.next.set(child.id, child);
     // An earlier step of this iteration has listed a successor, which the last one has taken back.
