@@ -2,6 +2,7 @@
  * The clock of a `PlainActor`'s system. XState's own could not list its timers, and would fire thousands without a pause.
  * A timer is _overdue_ if its time has come, but it has yielded to the event loop.
  */
+import type { AnyActor } from "xstate";
 import { runDetached } from "../../base/async-context.js";
 import { LinkedSet } from "../../base/linked-map.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
@@ -25,8 +26,8 @@ interface TimerEntry extends PendingTimer {
 }
 
 export class ActorTimers {
-  /** The type of the event that XState is scheduling: `setTimeout` is given only a callback. */
-  scheduling = "";
+  /** The type of the event that XState is scheduling. */
+  #scheduling = "";
   readonly #clock: Clock;
   #newest: TimerEntry | null = null;
   /** Oldest first. Never empty. */
@@ -35,6 +36,16 @@ export class ActorTimers {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** `setTimeout` is given only a callback, so the type of its event comes from the system's scheduler. */
+  noteEventsOf(scheduler: AnyActor["system"]["scheduler"]): void {
+    // oxlint-disable-next-line typescript/unbound-method -- it uses no `this`, and binding it takes memory
+    const { schedule } = scheduler;
+    scheduler.schedule = (source, target, event, delayMs, id) => {
+      this.#scheduling = event.type;
+      schedule(source, target, event, delayMs, id);
+    };
   }
 
   /** Earliest first. */
@@ -49,7 +60,7 @@ export class ActorTimers {
   setTimeout(callback: () => void, givenMs: number): TimerEntry {
     const delayMs = givenMs > 0 ? Math.min(Math.ceil(givenMs), Number.MAX_SAFE_INTEGER / 2) : 0;
     const dueAtMs = Math.floor(this.#clock.wallNow() + delayMs);
-    const entry: TimerEntry = { event: this.scheduling, dueAtMs, timer: null, older: this.#newest, newer: null };
+    const entry: TimerEntry = { event: this.#scheduling, dueAtMs, timer: null, older: this.#newest, newer: null };
     entry.timer = setDelay(this.#clock, this.#fireInTurn.bind(this, entry, callback), delayMs);
     if (entry.older !== null) entry.older.newer = entry;
     this.#newest = entry;

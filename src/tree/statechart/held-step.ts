@@ -1,12 +1,15 @@
 /**
- * Holds back the effects of one step of a running machine. Call `run`, and then either `release` or `discard`.
+ * Holds back the effects of one step of a running machine. `take` computes the step, and then releases or discards them.
  *
  * HST1. Released effects run in the order in which XState would have run them.
  * HST2. A discarded step has run no action, sent no event, and started or stopped no timer or child.
  */
-import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, ExecutableActionObject } from "xstate";
+import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, ExecutableActionObject, Snapshot } from "xstate";
 import { EndlessLoopError } from "./loop-bounds.js";
 import { systemIdOf, type SystemIds } from "./system-ids.js";
+
+/** Computes an actor's next snapshot, and has its effects through the scope. */
+export type Step = (scope: AnyActorScope) => Snapshot<unknown>;
 
 export const STOP = { type: "xstate.stop" };
 export const STOP_CHILD = "xstate.stopChild";
@@ -34,8 +37,17 @@ export class HeldStep {
     this.#defersActions = defersActions;
   }
 
+  /** Returns the next snapshot, or `before` with a `rejection`: an endless loop, or what `check` has returned. */
+  take(before: AnyMachineSnapshot, step: Step, check: (after: AnyMachineSnapshot) => Error | null): AnyMachineSnapshot {
+    const after = (this.#run(step) ?? before) as AnyMachineSnapshot;
+    if (this.#isHeld && after !== before) this.rejection ??= check(after);
+    if (this.rejection === null) this.#release();
+    else this.#discard(before);
+    return this.rejection === null ? after : before;
+  }
+
   /** Calls `step` with a scope that holds effects. Returns null for an endless loop that can still be discarded. */
-  run<Result>(step: (scope: AnyActorScope) => Result): Result | null {
+  #run(step: Step): Snapshot<unknown> | null {
     try {
       return step({
         ...this.#real,
@@ -44,7 +56,7 @@ export class HeldStep {
       });
     } catch (thrown) {
       if (this.#isHeld && thrown instanceof EndlessLoopError) return null;
-      this.release(); // XState runs the actions that come before an error.
+      this.#release(); // XState runs the actions that come before an error.
       throw thrown;
     }
   }
@@ -53,25 +65,20 @@ export class HeldStep {
     if (this.#isHeld) this.rejection ??= reason;
   }
 
-  /** False once effects have run: the step can no longer be discarded. */
-  get isHeld(): boolean {
-    return this.#isHeld;
-  }
-
   /** Call this for each actor that is created during the step. */
   created(actor: AnyActorRef): void {
     if (this.#isHeld) this.#created.add(actor);
   }
 
   /** Runs the held effects. Later effects of the step are not held. @throws what an action throws */
-  release(): void {
+  #release(): void {
     this.rejection = null;
     this.#end();
     for (const effect of this.#effects.splice(0)) effect(); // HST1
   }
 
   /** `before` is the snapshot to which the machine returns. */
-  discard(before: AnyMachineSnapshot): void {
+  #discard(before: AnyMachineSnapshot): void {
     // HST2. The new actors were never started, but XState has registered their system ids. Only a stop frees those.
     const named = [...this.#created].filter((actor) => systemIdOf(actor) !== undefined);
     if (named.length > 0) {
@@ -95,7 +102,7 @@ export class HeldStep {
   #execute(action: ExecutableActionObject): void {
     if (this.#isHeld && action.type === STOP_CHILD) return this.#stopChild(action);
     const isUsers = action.exec !== undefined && !DEFERRED_ACTIONS.has(action.type);
-    if (isUsers && !this.#defersActions) this.release();
+    if (isUsers && !this.#defersActions) this.#release();
     this.#hold(() => this.#real.actionExecutor(action));
   }
 

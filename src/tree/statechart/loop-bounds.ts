@@ -23,6 +23,8 @@ export class EndlessLoopError extends Error {
 }
 
 export class LoopBounds {
+  /** A chain of events was too long. The actors may then process only their stop. */
+  isHalted = false;
   readonly #limits: LoopLimits;
   /** The actors that are processing an event. Most systems have one at a time, and need no set. */
   #busy: unknown = null;
@@ -35,12 +37,14 @@ export class LoopBounds {
     this.#limits = limits;
   }
 
-  /** Call this before an actor processes an event. Returns an error if the chain of events is too long. */
+  /** Call this before an actor processes an event. Returns an error once, if the chain of events is too long. */
   countEvent(actor: AnyActorRef): EndlessLoopError | null {
     const { maxChainedEvents } = this.#limits;
+    if (this.isHalted) return null;
     this.#busy ??= actor;
     if (this.#busy !== actor) (this.#alsoBusy ??= new Set()).add(actor);
     if (++this.#chainedEvents <= maxChainedEvents) return null;
+    this.isHalted = true;
     const advice = "look for a cycle of sendTo, or raise machineOptions.maxChainedEvents";
     return new EndlessLoopError(`its actors processed more than ${maxChainedEvents} events without a pause; ${advice}`);
   }
@@ -66,7 +70,7 @@ export class LoopBounds {
     return new EndlessLoopError(`one step took more than ${this.#step.limit} microsteps; ${advice}`);
   }
 
-  /** The actor has processed its event. */
+  /** The actor has processed its event. Call this if its step throws, because XState then publishes no snapshot. */
   rest(actor: unknown): void {
     if (this.#busy === actor) this.#busy = null;
     if (this.#alsoBusy?.delete(actor) === true && this.#alsoBusy.size === 0) this.#alsoBusy = null;
