@@ -128,8 +128,9 @@ export class ParentInbox implements UplinkPort {
     this.#port.ending.duplicate();
   }
 
-  granted(credit: number): void {
+  acknowledged(credit: number): void {
     this.#port.work.granted(credit);
+    this.#port.lease.acknowledged();
   }
 
   isBusy(): boolean {

@@ -197,8 +197,8 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/node/heartbeat/lease-chain.ts",
-        find: "return lease.checkCutOff();",
-        replace: "return !lease;",
+        find: "const waitsForServer = callWaitsForServer(situation, caller);",
+        replace: "const waitsForServer = !callWaitsForServer;",
       },
     ],
   },

@@ -9,6 +9,6 @@ export const IGNORES_ANCESTORS_LEASE: Edit = {
 
 export const ASKS_ONLY_PARENT: Edit = {
   file: "src/tree/node/heartbeat/lease-chain.ts",
-  find: "this.#parent === null ? this : this.#parent.#head();",
-  replace: "this.#parent ?? this;",
+  find: "this.#parent === null ? this.#node : this.#parent.#head;",
+  replace: "(this.#parent ?? this).#node;",
 };

@@ -1,5 +1,5 @@
 /**
- * Keeps the parent's latest document from a node while its process may have been replaced (LSC8 in lease-chain.ts).
+ * Keeps the parent's latest document from a node while its process may have been replaced (LSC8 in held-work.ts).
  * Otherwise a supervisor that has paused would go on steering its child, beside its successor.
  */
 import type { SyncFull } from "../../protocol/messages.js";

@@ -5,6 +5,7 @@
  * acknowledged a message that it sent after it woke; a parent that has replaced it answers that it is fenced.
  * The node's descendants in this thread obey its lease too: see lease-chain.ts.
  */
+import type { LeaseState } from "../../../../machines/node/held-work.js";
 import { NEVER_MS } from "../../../base/time/clock.js";
 import type { NodeCore } from "../core/core.js";
 import { isFirstToLogStall } from "../core/process-lines.js";
@@ -31,19 +32,20 @@ export class Lease {
   #mustAskAfterOutage = false;
   /** As `#confirmingSeq`, after an outage. */
   #reconnectingSeq = 0;
+  #isRevoked = false;
 
   constructor(port: LeasePort) {
     this.#port = port;
   }
 
-  /** A root has no parent to ask. */
-  get isOfRoot(): boolean {
-    return this.#port.uplink === null;
-  }
-
-  /** The process has stalled, and the parent has not confirmed it since. */
-  get isUnconfirmed(): boolean {
-    return this.#confirmingSeq > 0;
+  /** What the node's descendants in this thread obey. The stalls of a root or an autonomous node hold up none of them. */
+  get state(): LeaseState {
+    const { core } = this.#port;
+    if (core.takesOwnEpoch) return "valid";
+    if (this.#isRevoked) return "revoked";
+    if (core.isOver) return "valid";
+    if (this.#confirmingSeq > 0) return this.isOrphaned ? "stalledOrphan" : "stalled";
+    return this.#isPaused() ? "paused" : "valid";
   }
 
   get isOrphaned(): boolean {
@@ -56,20 +58,35 @@ export class Lease {
     return this.#confirmingSeq === 0 && !this.#isPaused();
   }
 
-  /**
-   * Whether the process is without its server, or its parent has not answered since. Asks the parent if that is needed, and
-   * resumes work at the answer.
-   */
-  checkCutOff(): boolean {
-    const { core, uplink, reporter } = this.#port;
+  /** Whether the running node is without its server, or its parent has not answered since. */
+  get isCutOff(): boolean {
+    const { core } = this.#port;
+    if (core.isOver) return false;
     if (!core.options.transport.connected) return true;
-    if (core.takesOwnEpoch || uplink?.isOpen !== true) return false;
-    if (!this.#mustAskAfterOutage) return this.#reconnectingSeq > 0;
+    return this.#canAsk && (this.#mustAskAfterOutage || this.#reconnectingSeq > 0);
+  }
+
+  /** Asks the parent once after an outage. Work is resumed at its answer. */
+  askAfterOutage(): void {
+    const { core, uplink, reporter } = this.#port;
+    if (!this.#mustAskAfterOutage || !core.options.transport.connected || !this.#canAsk) return;
     reporter.send({ sequenced: true });
     this.#mustAskAfterOutage = false;
-    this.#reconnectingSeq = uplink.channel?.sentSeq ?? 0;
-    this.#followAcks();
-    return true;
+    this.#reconnectingSeq = uplink?.channel?.sentSeq ?? 0;
+  }
+
+  get #canAsk(): boolean {
+    return !this.#port.core.takesOwnEpoch && this.#port.uplink?.isOpen === true;
+  }
+
+  /** Call it before a fenced node ends its calls: its descendants start nothing from now on. */
+  revoke(): void {
+    this.#isRevoked = true;
+  }
+
+  /** The node has ended. If it was still waiting for its parent's confirmation, that never comes. */
+  close(): void {
+    if (this.#confirmingSeq > 0) this.revoke();
   }
 
   connectionChanged(): void {
@@ -91,27 +108,15 @@ export class Lease {
     else this.#doubt(uplink);
   }
 
-  /** The parent acknowledged something. */
-  #acknowledged(): void {
+  /** The parent may have acknowledged something. */
+  acknowledged(): void {
+    if (this.#confirmingSeq === 0 && this.#reconnectingSeq === 0) return;
     const acknowledged = this.#port.uplink?.channel?.acknowledgedSeq ?? 0;
     const isReached = (seq: number): boolean => seq > 0 && acknowledged >= seq;
     if (!isReached(this.#confirmingSeq) && !isReached(this.#reconnectingSeq)) return;
     if (isReached(this.#confirmingSeq)) this.#confirmingSeq = 0;
     if (isReached(this.#reconnectingSeq)) this.#reconnectingSeq = 0;
-    this.#followAcks();
     this.#port.leaseChain.resume();
-  }
-
-  /** The parent must acknowledge the message with this number first; 0 for none. */
-  #await(confirmingSeq: number): void {
-    this.#confirmingSeq = confirmingSeq;
-    this.#followAcks();
-  }
-
-  #followAcks(): void {
-    const { uplink } = this.#port;
-    const isWaiting = this.#confirmingSeq > 0 || this.#reconnectingSeq > 0;
-    if (uplink !== null) uplink.onAcknowledged = isWaiting ? () => this.#acknowledged() : null;
   }
 
   /** Something changed that `isValid` asks about. A session that ended does not answer whether we were replaced before. */
@@ -119,7 +124,7 @@ export class Lease {
     const { core, uplink } = this.#port;
     // If the next document had to ask, it would wait for the parent although the outage ended long ago.
     const mayHoldDocuments = core.options.onOrphaned !== "continue" && uplink?.isLocal === false;
-    if (mayHoldDocuments && core.localSessions !== null) this.checkCutOff();
+    if (mayHoldDocuments && core.localSessions !== null) this.askAfterOutage();
     this.#port.leaseChain.resume();
   }
 
@@ -130,7 +135,7 @@ export class Lease {
     this.#hasStoodStill = false;
     this.#mustAskAfterOutage = false;
     this.#reconnectingSeq = 0;
-    this.#await(0);
+    this.#confirmingSeq = 0;
     if (isDoubtful) this.#ask();
     // Also in doubt: descendants may have waited for the head of another chain.
     this.#port.leaseChain.resume();
@@ -153,7 +158,7 @@ export class Lease {
     // The parent must acknowledge it.
     this.#port.reporter.send({ sequenced: true });
     this.#askedAtMs = this.#port.core.now();
-    this.#await(this.#port.uplink?.channel?.sentSeq ?? 0);
+    this.#confirmingSeq = this.#port.uplink?.channel?.sentSeq ?? 0;
   }
 
   #isPaused(): boolean {
