@@ -6,7 +6,6 @@ import { sleep } from "../../base/async/sleep.js";
 import { InvalidOptionError, NodeEndedError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { type KindListing, LIST_KINDS } from "../directory/protocol.js";
-import { proxyOf } from "../../tree/node/machine/family.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { known, list, positiveInteger, record } from "../../base/option-checks.js";
@@ -78,11 +77,11 @@ class ActorsOfNode implements Actors {
   constructor(node: Endpoint, runtime: NodeRuntime, as?: { readonly caller: string; readonly closed: AbortSignal }) {
     const ended = new AbortController();
     const end = (): void => ended.abort(new NodeEndedError(node.path, runtime.core.whyFailed ?? "create a new one"));
-    const proxy = as === undefined ? (proxyOf(node)?.userNode as Endpoint | undefined) : node;
+    const proxy = as === undefined ? (runtime.core.proxy as Endpoint | null) : node;
     this.#node = node;
     this.#runtime = runtime;
     this.#ended = ended.signal;
-    this.#proxy = proxy === undefined ? null : { node: proxy, caller: as?.caller ?? node.path };
+    this.#proxy = proxy === null ? null : { node: proxy, caller: as?.caller ?? node.path };
     if (runtime.core.isOver) end();
     // With one listener that stays, none is added to the signal and removed again for each call.
     onAbort(ended.signal, node.on("node.ended", end));

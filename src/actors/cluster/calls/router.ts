@@ -6,7 +6,7 @@
  * AR3. An attempt counts as not started only if the tree or the host says so.
  * AR4. After a timeout, an attempt ends as soon as its shard has another owner, however long it may take otherwise.
  * AR5. So does an attempt at a replica that has died. Either the caller or the root may be the first to know that.
- * AR6. A child with a proxy (`tree/node/machine/family.ts`) gets its listings from the proxy's router, and the proxy makes
+ * AR6. A child with a proxy (`NodeCore.proxy`) gets its listings from the proxy's router, and the proxy makes
  *      its calls in its name. If the proxy may not share its direct route, the child calls by itself, to get its own.
  *      So it does for a call that the host holds: those of many children would use up the credit of one session.
  */

@@ -129,6 +129,8 @@ export class NodeCore {
   deniedCallers: DeniedCallers | null = null;
   /** The nearest ancestor on this transport with `authorize` or `confine`, as last seen. It may have ended since. */
   guard: NodeCore | null = null;
+  /** The ancestor in this thread that may make calls to actors in this node's name (machine/children.ts). */
+  proxy: object | null = null;
   /** Null until a session ends with messages in flight. */
   lostAnswers: LostAnswers | null = null;
   /** Null until the node logs a rejection. */

@@ -124,6 +124,11 @@ export function untilHeard(core: NodeCore, uplink: Uplink, patience: Patience): 
 /** How often is looked whether something has come about, milliseconds. */
 export const POLL_MS = 10;
 
+/** As `untilTrue`, with a fixed deadline or none. */
+export function waitUntil(core: NodeCore, condition: () => boolean, deadlineAtMs = Infinity): Promise<void> {
+  return untilTrue(core, condition, { deadlineAtMs: () => deadlineAtMs, wait: core.wait.bind(core) });
+}
+
 /** Waits until `condition` holds, but not beyond the deadline. */
 export function untilTrue(core: NodeCore, condition: () => boolean, patience: Patience): Promise<void> {
   return new Promise((resolve) => {

@@ -18,8 +18,8 @@ export const LISTED_MUTATIONS: readonly Mutation[] = [
   }),
   known("null-is-empty", "an unknown list stops the children", {
     file: LISTED_CHILDREN,
-    find: "result = resultOf();",
-    replace: "result = resultOf() ?? [];",
+    find: "result: resultOf(),",
+    replace: "result: resultOf() ?? [],",
   }),
   known("params-unread", "URLSearchParams are equal whatever they hold", {
     file: "src/tree/node/machine/listed/equal-args.ts",
@@ -32,8 +32,8 @@ export const LISTED_MUTATIONS: readonly Mutation[] = [
     replace: "new Set([...this.#held, ...listed])",
   }),
   known("copy-replaces-unstarted", "a new copy of a function replaces a child that has yet to start", {
-    file: LISTED_CHILDREN,
-    find: "given.args, this.#isUnstarted(child));",
+    file: "src/tree/node/machine/listed/addressees.ts",
+    find: "given.args, this.isUnstarted(child));",
     replace: "given.args, false);",
   }),
   known("call-does-not-wait", "a call for an entry that is not declared yet is rejected", {
@@ -53,7 +53,7 @@ export const LISTED_MUTATIONS: readonly Mutation[] = [
   }),
   known("same-array-is-read", "each iteration reads the same array again", {
     file: "src/tree/node/machine/listed/list-entries.ts",
-    find: "const isNew = result !== this.followed;",
+    find: "const isNew = result !== this.#followed;",
     replace: "const isNew = true;",
   }),
 ];

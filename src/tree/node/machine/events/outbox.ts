@@ -34,7 +34,7 @@ import { fittingClaim } from "../../../statechart/sender-claims.js";
 import { eventProblem } from "../../../statechart/view.js";
 import type { NodeCore } from "../../core/core.js";
 import { addServiceToCore } from "../../core/services.js";
-import { untilTrue } from "../../ending/shutdown.js";
+import { waitUntil } from "../../ending/shutdown.js";
 import type { NodeRuntime } from "../../runtime.js";
 import type { Waiters } from "../listed/addressee.js";
 import { DroppedEvents } from "./dropped-events.js";
@@ -347,7 +347,7 @@ function closeWithNode(runtime: NodeRuntime): void {
   const finish = (): Promise<void> => {
     const outbox = current();
     outbox.close();
-    return untilTrue(core, () => outbox.isEmpty, { deadlineAtMs: () => Infinity, wait: core.wait.bind(core) });
+    return waitUntil(core, () => outbox.isEmpty);
   };
   addServiceToCore(core, { drain: finish, lastAnswers: finish, failing: () => current().close() });
 }

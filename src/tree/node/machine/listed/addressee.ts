@@ -13,12 +13,11 @@ import type { ListedChild } from "../options.js";
 /**
  * - `next`: it is declared at the end of this event-loop iteration, or once its predecessor has gone.
  * - `declared`: it is its supervisor's.
- * - `ended`: it has ended, or is about to, and is still listed.
  * - `removed`: it has ended, and a step of this iteration has not listed it.
  * - `stopping`: it gets its last events, and is then terminated.
  * - `gone`: it has ended, or will never start.
  */
-type Phase = "next" | "declared" | "ended" | "removed" | "stopping" | "gone";
+type Phase = "next" | "declared" | "removed" | "stopping" | "gone";
 
 export class Waiters {
   #waiters: Set<() => void> | null = null;
@@ -64,19 +63,20 @@ export class Addressee extends Waiters {
 
   /** Call it once the record is no longer `next`. */
   emptyMailbox(runtime: NodeRuntime, link?: ChildLink): void {
-    moveCalls(runtime, this.mailbox, link);
+    if (link === undefined) rejectWaitingCalls(runtime, this.mailbox);
+    else for (const call of takeCalls(this.mailbox)) runtime.work.router.submitTo(link, call, call.target);
     this.mailbox = null;
     this.wake();
   }
 }
 
-/** Moves the calls out of a link that has never had a session. Without a link to take them, they are rejected. */
-export function moveCalls({ core, work }: NodeRuntime, from: ChildLink | null | undefined, to?: ChildLink): void {
-  if (!from?.pending) return;
-  for (const call of from.calls.takeAll()) {
-    if (to === undefined) call.sink.settle(rejectionOf(core, call, from.id), call.id);
-    else work.router.submitTo(to, call, call.target);
-  }
+/** Rejects the calls in a link that has never had a session. */
+export function rejectWaitingCalls({ core }: NodeRuntime, link: ChildLink | null | undefined): void {
+  for (const call of takeCalls(link)) call.sink.settle(rejectionOf(core, call, link?.id ?? ""), call.id);
+}
+
+function takeCalls(link: ChildLink | null | undefined): Iterable<OutgoingCall> {
+  return link?.pending ? link.calls.takeAll() : [];
 }
 
 /** Callers try again after `UNAVAILABLE`, and may then reach a successor of the child or of this node. */

@@ -25,7 +25,7 @@ export class ListReader {
   /** Why its other entries are invalid. */
   errors: readonly unknown[] = [];
   /** The result that the children match. */
-  followed: ListResult | typeof UNREAD = UNREAD;
+  #followed: ListResult | typeof UNREAD = UNREAD;
   /** For the latest result that has not been followed. */
   #finder: EntryFinder | null = null;
   /** The latest result of any step, and its entries at that time. */
@@ -34,7 +34,7 @@ export class ListReader {
 
   /** Without a result, the last list counts. */
   find(id: string, result: ListResult): ListedChild | undefined {
-    if (result === this.followed || !result) return this.entries.get(id);
+    if (result === this.#followed || !result) return this.entries.get(id);
     if (this.#finder?.result !== result) this.#finder = new EntryFinder(result);
     return this.#finder.find(id);
   }
@@ -65,15 +65,22 @@ export class ListReader {
   read(result: ListResult): boolean {
     this.#finder = null;
     if (result && result !== this.#seen) this.#see(result);
-    if (result && result !== this.followed && this.#repeatsFollowed(result)) this.followed = result;
-    const isNew = result !== this.followed;
+    if (result && result !== this.#followed && this.#repeatsFollowed(result)) this.#followed = result;
+    const isNew = result !== this.#followed;
     if (isNew && result) ({ entries: this.entries, errors: this.errors } = readEntries(result));
+    this.#followed = result;
     return isNew;
+  }
+
+  /** A step has removed this entry since the last list was followed. */
+  forget(id: string): void {
+    this.entries.delete(id);
+    this.invalidate();
   }
 
   /** The children have changed, so the next result is read even if it is the same. */
   invalidate(): void {
-    this.followed = UNREAD;
+    this.#followed = UNREAD;
   }
 
   #see(result: readonly unknown[]): void {
@@ -83,7 +90,7 @@ export class ListReader {
 
   /** A function that maps its context makes a new array at each step, mostly with the same content. */
   #repeatsFollowed(result: readonly unknown[]): boolean {
-    if (!Array.isArray(this.followed) || result.length !== this.entries.size || this.errors.length > 0) return false;
+    if (!Array.isArray(this.#followed) || result.length !== this.entries.size || this.errors.length > 0) return false;
     let at = 0;
     for (const entry of this.entries.values()) if (!isEntryCopy(entry, result[at++])) return false;
     return true;

@@ -93,7 +93,7 @@ export class ListedCalls implements ListedCallGate {
   }
 
   cancel(callId: string, id: string, sink: CallSink): void {
-    this.#listed.next.get(id)?.mailbox?.calls.cancel(callId, sink);
+    this.#listed.records.next.get(id)?.mailbox?.calls.cancel(callId, sink);
     this.#awaitingList?.calls.cancel(callId, sink);
   }
 

@@ -1,33 +1,35 @@
 /**
- * Makes a node's children follow `machineOptions.children`. Each entry has one `Addressee`, and is declared to the
- * supervisor as soon as its id is free. The supervisor paces the starts.
+ * Makes a node's children follow the list that the user's function `machineOptions.children` returns. To _declare_ a child
+ * is to hand it to the node's supervisor, which then starts and restarts it.
  *
- * An addressee goes through the phases in addressee.ts: `#childOf` makes it, `#declare` hands it to the supervisor, and
- * `#stop` or `#dismiss` ends it. `follow` does this once in an event-loop iteration. An event or a call may ask for a child
- * before that, with the `result` of the user's function for its own step.
+ * Each entry `{ id, args }` of the list has one record, an `Addressee`. An entry with other `args` gets a new record.
+ *
+ *     phase      begins when                                            in
+ *     next       a list has an entry without a record                   `#recordFor` or `reserve`
+ *     declared   no earlier child has the id any more                   `#declare`
+ *     removed    its child has ended, and a step has not listed it      ended-children.ts
+ *     stopping   the list has no entry for the id, or another one       `#stop`
+ *     gone       its child has stopped, or it left the list in `next`   `Addressees.dismiss`
+ *
+ * `follow` makes these changes once in an event-loop iteration. An event or a call that comes sooner uses `reserve`.
+ * The function's _result_ is null while it does not know the list, and undefined if it has failed. The last list then counts.
  *
  * LCH1. A bad entry is a problem of its own, and the other entries are started all the same.
  * LCH2. The same array as before is not read again, so a step costs the same among any number of children.
  * LCH3. A child that leaves the list or is replaced first gets the events that wait for it, for up to a second.
  *       One that has not started never does.
- * LCH4. An entry is declared once. So a child that has ended stays down until a step removes or changes its entry, even if
- *       the same iteration undoes that. For a running child, only the iteration's last list counts.
- * LCH5. Until a child starts, a new copy of a function in its `args` makes no new addressee. Otherwise an inline
- *       callback would drop all events of a burst but the last. The child starts with the latest copy.
  */
-import type { SupervisionDecision } from "../../../../../machines/supervision/supervision.js";
 import { textOf } from "../../../../base/mishaps.js";
-import { untilTrue } from "../../ending/shutdown.js";
+import { waitUntil } from "../../ending/shutdown.js";
 import type { NodeRuntime } from "../../runtime.js";
-import { Addressee, moveCalls } from "./addressee.js";
-import { areEqual } from "./equal-args.js";
-import { EntryFinder, ListReader, type ListResult, readEntries } from "./list-entries.js";
+import { type Addressee, rejectWaitingCalls } from "./addressee.js";
+import { Addressees } from "./addressees.js";
+import { EndedChildren } from "./ended-children.js";
+import { ListReader, type ListResult } from "./list-entries.js";
 import type { ListedChild } from "../options.js";
 import { UnstableArgs } from "./unstable-args.js";
 
 const LAST_EVENTS_MS = 1_000;
-/** The decisions by which a child goes on after an end. */
-const REVIVALS: ReadonlySet<string> = new Set(["restarting", "cooling", "started", "adopted"]);
 
 export interface ListedChildrenPort {
   readonly runtime: NodeRuntime;
@@ -38,218 +40,146 @@ export interface ListedChildrenPort {
 }
 
 export class ListedChildren {
-  /** The addressees that are not declared yet, in the list's order. An id is in both maps while its child is replaced. */
-  readonly next = new Map<string, Addressee>();
-  readonly declared = new Map<string, Addressee>();
+  readonly records: Addressees;
+  readonly ended: EndedChildren;
   readonly #port: ListedChildrenPort;
   readonly #unstable: UnstableArgs;
   readonly #list = new ListReader();
-  /** The children in the phase `ended`. */
-  #endedCount = 0;
 
   constructor(port: ListedChildrenPort) {
     this.#port = port;
+    this.records = new Addressees(port.runtime);
+    this.ended = new EndedChildren(this.records, this.#list);
     this.#unstable = new UnstableArgs(port.runtime.core);
   }
 
-  /** Whether the lists of single steps matter (LCH4). */
-  get hasEnded(): boolean {
-    return this.#endedCount > 0;
-  }
-
-  /** Whether the child with this id comes from the list. */
-  has(id: string): boolean {
-    const child = this.declared.get(id);
-    return child !== undefined && child.plan === this.#port.runtime.owned.supervision.spec(id)?.plan;
-  }
-
   /**
-   * Returns the child that a result of the user's function lists under this id, or else the one that was listed last and
-   * has not gone. The result need not have been followed. Without a valid one, the last list counts.
-   */
-  addresseeOf(id: string, result: ListResult): Addressee | undefined {
-    if (this.next.get(id)?.isRejected === true) return undefined;
-    const entry = this.#list.find(id, result);
-    if (entry !== undefined) return this.#childOf(entry);
-    return result === null ? undefined : (this.next.get(id) ?? this.declared.get(id));
-  }
-
-  /** Returns the child with this id if it has yet to be declared, or has left the list and has not gone. */
-  changing(id: string, result: ListResult): Addressee | undefined {
-    const child = this.addresseeOf(id, result);
-    if (child === undefined) return undefined;
-    const isSettled =
-      (child.phase === "declared" || child.phase === "ended") && this.#list.find(id, result) !== undefined;
-    return isSettled ? undefined : child;
-  }
-
-  /** Takes the result for a single step, and looks in it only for the children that have ended (LCH4). */
-  glance(result: ListResult): void {
-    const hasEnded = (id: string): boolean => this.declared.get(id)?.phase === "ended";
-    for (const id of this.#list.changedIn(result, hasEnded)) {
-      const child = this.declared.get(id);
-      if (child?.phase !== "ended" || this.#isFor(child, this.#list.find(id, result))) continue;
-      this.#move(child, "removed");
-      this.#list.entries.delete(id);
-      this.#list.invalidate();
-    }
-  }
-
-  /** The child has finished, has lost its session, or is being terminated. */
-  ending(id: string): void {
-    const child = this.declared.get(id);
-    if (child?.phase === "declared" && this.has(id)) this.#move(child, "ended");
-  }
-
-  /** Call it for each decision of the supervisor. */
-  decided({ id, decision }: SupervisionDecision): void {
-    const child = this.declared.get(id);
-    if (decision === "finished" || decision === "terminated") this.ending(id);
-    else if (child?.phase === "ended" && REVIVALS.has(decision) && this.has(id)) this.#move(child, "declared");
-    child?.wake();
-  }
-
-  /**
-   * Stops what the user's function no longer lists, and declares the rest. Without a list, the last one counts.
+   * Stops what the user's function no longer lists, and declares the rest.
    *
    * @throws what that function throws, and for bad entries, after it has handled the others (LCH1)
    */
   follow(resultOf: () => ListResult): void {
     const { supervision } = this.#port.runtime.owned;
-    const failures: unknown[] = [];
-    let result: ListResult;
-    try {
-      result = resultOf();
-    } catch (error) {
-      failures.push(error);
-    }
-    const isNew = this.#list.read(result); // LCH2
-    if (isNew) this.#update(result);
-    const due = [...this.next.values()].filter(({ id }) => this.#list.entries.has(id) && !this.declared.has(id));
+    const { result, failures } = attempt(resultOf);
+    // The list is new if it differs from the last one, or if a step has reserved or removed a record since (LCH2).
+    const isNew = this.#list.read(result);
+    if (isNew) this.#update({ isListUnknown: result === null });
+    const due = this.records.declarable().filter(({ id }) => this.#list.entries.has(id));
     const rejections = due.flatMap((child) => this.#declare(child));
     if (isNew || due.length > 0) supervision.firstStarts.sort(this.#list.entries.keys());
     supervision.startHeld();
-    const errors = [...failures, ...this.#list.errors, ...rejections];
-    if (errors.length === 1) throw errors[0];
-    if (errors.length > 1) throw new AggregateError(errors, `${textOf(errors[0])} (and ${errors.length - 1} more)`);
+    throwAll([...failures, ...this.#list.errors, ...rejections]);
   }
 
-  /** Returns `result` without the entries whose children have not started, and whose ids `last` does not list. */
-  withoutCancelled(result: readonly unknown[], last: readonly unknown[]): readonly unknown[] {
-    const finder = new EntryFinder(last);
-    return [...readEntries(result).entries.values()].filter((entry) => {
-      const child = this.declared.get(entry.id);
-      const hasStarted = child !== undefined && !this.#isUnstarted(child) && this.#isFor(child, entry);
-      return hasStarted || finder.find(entry.id) !== undefined;
-    });
+  /** Returns the record for an event or a call to this id. `result` is a step's list, which need not have been followed. */
+  reserve(id: string, result: ListResult): Addressee | undefined {
+    const { records } = this;
+    // The supervisor has rejected that entry, perhaps because a child of `startChild` has the id.
+    if (records.next.get(id)?.isRejected === true) return undefined;
+    const entry = this.#list.find(id, result);
+    if (entry !== undefined) return records.find(entry) ?? this.#addEarly(entry);
+    // An unknown list may yet have a new entry. Otherwise the child of an earlier list takes what comes until it is gone.
+    const isListUnknown = result === null;
+    return isListUnknown ? undefined : (records.next.get(id) ?? records.declared.get(id));
+  }
+
+  /** The next `follow` must confirm or dismiss this record, even if the list is then as it was. */
+  #addEarly(entry: ListedChild): Addressee {
+    this.#list.invalidate();
+    return this.records.add(entry);
+  }
+
+  /** Whether the record is declared, and stays so by this list. */
+  isSettled(child: Addressee, result: ListResult): boolean {
+    return child.phase === "declared" && this.#list.find(child.id, result) !== undefined;
   }
 
   /** No more entries will be declared, so nothing may wait for one. */
   halt(): void {
-    for (const child of Array.from(this.next.values())) this.#dismiss(child);
+    for (const child of Array.from(this.records.next.values())) this.records.dismiss(child);
     this.#list.invalidate();
   }
 
-  /** Whether the entry stands for this child, and not for a successor. */
-  #isFor(child: Addressee, given: ListedChild | undefined): boolean {
-    if (given === undefined || child.phase === "removed" || child.phase === "stopping") return false;
-    return areEqual(child.entry.args, given.args, this.#isUnstarted(child)); // LCH5
-  }
-
-  /** The only place that decides which child an entry stands for. */
-  #childOf(entry: ListedChild): Addressee {
-    const declared = this.declared.get(entry.id);
-    if (declared !== undefined && this.#isFor(declared, entry)) return declared;
-    const former = this.next.get(entry.id);
-    if (former !== undefined && this.#isFor(former, entry)) return former;
-    const child = new Addressee(entry);
-    this.next.set(child.id, child);
-    this.#list.invalidate();
-    if (former !== undefined) this.#dismiss(former);
-    return child;
-  }
-
-  /** Gives each entry its child, and ends the children that have none. */
-  #update(result: ListResult): void {
-    for (const entry of this.#list.entries.values()) this.#keep(this.#childOf(entry), entry);
-    this.#list.followed = result;
-    // After null, the next known list decides about the entries that only an earlier step of this iteration has listed.
-    const undeclared = result === null ? [] : Array.from(this.next.values());
-    for (const child of undeclared) if (!this.#list.entries.has(child.id)) this.#dismiss(child);
-    for (const child of Array.from(this.declared.values())) {
-      const successor = this.next.get(child.id)?.entry;
-      const isKept = successor === undefined && this.#list.entries.has(child.id);
-      if (isKept || child.phase === "stopping") continue;
-      const isReplaced = successor !== undefined && child.phase !== "removed";
-      if (isReplaced) this.#unstable.replaced(child.entry, successor, () => this.#port.repeat(child.id));
+  /** Gives each entry its record, and ends all other records. */
+  #update({ isListUnknown }: { readonly isListUnknown: boolean }): void {
+    const { records } = this;
+    const { entries } = this.#list;
+    const wanted = new Set(Array.from(entries.values(), (entry) => this.#recordFor(entry)));
+    for (const child of Array.from(records.next.values())) {
+      // An earlier step has reserved it, and only the next known list can say whether it stays.
+      const awaitsKnownList = isListUnknown && !entries.has(child.id);
+      if (!wanted.has(child) && !awaitsKnownList) records.dismiss(child);
+    }
+    for (const child of Array.from(records.declared.values())) {
+      if (wanted.has(child) || child.phase === "stopping") continue;
+      this.#warnIfArgsAreUnstable(child);
       void this.#stop(child);
     }
   }
 
-  /** The followed list has this entry for the child. */
-  #keep(child: Addressee, entry: ListedChild): void {
-    const waiting = this.next.get(child.id);
-    const isDeclared = waiting !== child;
-    // Setting it again puts `next` into the list's order.
-    this.next.delete(child.id);
-    if (!isDeclared) this.next.set(child.id, child);
-    // An earlier step of this iteration has listed a successor, which the last one has taken back.
-    else if (waiting !== undefined) this.#dismiss(waiting);
-    if (!this.#isUnstarted(child)) return;
-    if (isDeclared && child.entry.args !== entry.args) this.#port.runtime.owned.setArgs(child.id, entry.args); // LCH5
+  /** Finds or makes the entry's record. One that has not started takes the entry's copy of `args` (LCH5). */
+  #recordFor(entry: ListedChild): Addressee {
+    const { records } = this;
+    const child = records.find(entry) ?? records.add(entry);
+    if (!records.isUnstarted(child)) return child;
+    if (child.phase === "next") records.putLast(child);
+    else if (child.entry.args !== entry.args) this.#port.runtime.owned.setArgs(child.id, entry.args);
     child.entry = entry;
+    return child;
   }
 
-  #isUnstarted({ id, phase }: Addressee): boolean {
-    const { owned } = this.#port.runtime;
-    return phase === "next" || (owned.supervision.machine.get(id)?.generation === 0 && this.has(id));
+  /** `args` that differ at each run of the user's function would replace the child at each step. */
+  #warnIfArgsAreUnstable({ id, phase, entry }: Addressee): void {
+    const successor = this.records.next.get(id);
+    if (successor === undefined || phase === "removed") return;
+    this.#unstable.replaced(entry, successor.entry, () => this.#port.repeat(id));
   }
 
-  #move(child: Addressee, phase: Addressee["phase"]): void {
-    this.#endedCount += Number(phase === "ended") - Number(child.phase === "ended");
-    child.phase = phase;
-  }
-
-  /** Returns the error if the supervisor rejects the entry. Its calls then go to the child that has the id. */
+  /** Returns the error if the supervisor rejects the entry. Either way, its calls go to the child that has the id. */
   #declare(child: Addressee): readonly unknown[] {
     const { runtime } = this.#port;
-    const { id, entry } = child;
+    // Declaring an earlier record runs users' listeners, which may have replaced this one.
     if (child.phase !== "next") return [];
-    this.next.delete(id);
-    this.declared.set(id, child);
-    this.#move(child, "declared");
+    this.records.markDeclared(child);
     try {
-      runtime.operations.startListed(entry);
-      child.plan = runtime.owned.supervision.spec(id)?.plan;
+      runtime.operations.startListed(child.entry);
+      child.plan = runtime.owned.supervision.spec(child.id)?.plan;
       return [];
     } catch (error) {
-      this.declared.delete(id);
-      this.next.set(id, Object.assign(new Addressee(entry), { isRejected: true }));
+      this.records.markRejected(child);
       return [error];
     } finally {
-      child.emptyMailbox(runtime, runtime.children.get(id));
+      child.emptyMailbox(runtime, runtime.children.get(child.id));
     }
   }
 
-  /** Rejects the calls that still wait for the child. */
-  #dismiss(child: Addressee): void {
-    if (this.next.get(child.id) === child) this.next.delete(child.id);
-    this.#move(child, "gone");
-    child.emptyMailbox(this.#port.runtime);
-  }
-
+  /** Ends a declared child, and then lets `follow` declare its successor. */
   async #stop(child: Addressee): Promise<void> {
     const { core, children, owned } = this.#port.runtime;
+    const { records } = this;
     const { id } = child;
-    this.#move(child, "stopping");
-    const mayStop = (): boolean => child.eventCount === 0 || !this.has(id) || children.get(id)?.hasFinished === true;
-    const untilMs = core.now() + LAST_EVENTS_MS;
-    if (this.#isUnstarted(child)) moveCalls(this.#port.runtime, children.get(id));
-    else if (!mayStop()) await untilTrue(core, mayStop, { deadlineAtMs: () => untilMs, wait: core.wait.bind(core) }); // LCH3
-    if (this.has(id)) await owned.supervision.terminate(id);
-    this.declared.delete(id);
+    child.phase = "stopping";
+    this.ended.ids.delete(id);
+    const takesEvents = (): boolean => records.isOwnedByList(id) && children.get(id)?.hasFinished !== true;
+    const mayStop = (): boolean => child.eventCount === 0 || !takesEvents();
+    if (records.isUnstarted(child)) rejectWaitingCalls(this.#port.runtime, children.get(id));
+    else if (!mayStop()) await waitUntil(core, mayStop, core.now() + LAST_EVENTS_MS); // LCH3
+    if (records.isOwnedByList(id)) await owned.supervision.terminate(id);
     if (!this.#list.entries.has(id)) this.#unstable.forget(id);
-    this.#dismiss(child);
+    records.dismiss(child);
     this.#port.schedule();
   }
+}
+
+function attempt(resultOf: () => ListResult): { readonly result: ListResult; readonly failures: readonly unknown[] } {
+  try {
+    return { result: resultOf(), failures: [] };
+  } catch (error) {
+    return { result: undefined, failures: [error] };
+  }
+}
+
+function throwAll(errors: readonly unknown[]): void {
+  if (errors.length === 1) throw errors[0];
+  if (errors.length > 1) throw new AggregateError(errors, `${textOf(errors[0])} (and ${errors.length - 1} more)`);
 }

@@ -71,11 +71,9 @@ interface ExpectedWatcher {
   readonly untilMs: number;
 }
 
-const histories = new WeakMap<NodeCore, MachineHistory>();
-
 /** Returns undefined for a node without a machine. */
 export function historyOf(core: NodeCore): MachineHistory | undefined {
-  return histories.get(core);
+  return (core.machine as { readonly history?: MachineHistory } | null)?.history;
 }
 
 /** An error that `machineAt` turns into a `MachineError`. */
@@ -104,7 +102,6 @@ export class MachineHistory {
     this.#actor = actor;
     this.#steps = new RecentSteps(spec.historyMax, core.options.revealPayloads);
     this.#backlog = new Backlog(core, ({ view }) => this.#bytesOf(view));
-    histories.set(core, this);
   }
 
   /** Undefined before the machine has started. */
