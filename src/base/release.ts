@@ -2,7 +2,7 @@
 import { RequestRefusedError } from "./errors.js";
 
 /** The version in package.json, which a user's bundle may lack. */
-export const RELEASE = "0.11.0";
+export const RELEASE = "0.12.0";
 
 /** Returns whether a host that names this release is older than 0.5.0. */
 export function isTooOld(release: string | undefined): boolean {
