@@ -124,6 +124,19 @@ test("the generated test of the tutorial on nodes passes, and finds the planted 
   expect(missingLines(failing.output(), shown)).toEqual([]);
 });
 
+test("the tutorial of the three kinds runs, and its test finds a car that does not repeat its event", async () => {
+  await using server = await startNatsServer({ jetstream: true });
+  const cwd = saveFiles(blocksOf("three-kinds-tutorial.md"));
+  await pressCtrlC(await ready(run(cwd, "station.ts", { NATS_URL: server.url }, "car a is gone\n")));
+  const passing = run(cwd, "--test --test-reporter=tap station.test.ts", {});
+  expect([await passing.closed, passing.output()]).toEqual([[0, null], expect.stringContaining("# pass 1\n")]);
+
+  const machines = join(cwd, "machines.ts");
+  writeFileSync(machines, readFileSync(machines, "utf8").replace(/after: .*/, ""));
+  const failing = run(cwd, "--test --test-reporter=tap station.test.ts", {});
+  expect([await failing.closed, failing.output()]).toEqual([[1, null], expect.stringContaining("eventually never")]);
+});
+
 test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS", async () => {
   await using nats = await startNatsServer();
   await using postgres = await startPostgres(await findPostgres());
