@@ -1,5 +1,6 @@
 /** The three `explain` commands say when an event came, from whom, and why nothing happened. */
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { connect } from "@nats-io/transport-node";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { assign, createMachine, setup } from "xstate";
 import { actorKind, actors } from "../../src/actors.js";
 import { liveActors } from "../../src/actors/live/live.js";
@@ -9,6 +10,7 @@ import { connectNats } from "../../src/nats.js";
 import { eventually } from "../support/eventually.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { startTcpProxy } from "../support/tcp-proxy.js";
 import { runCli } from "./run-cli.js";
 
 const door = setup({ guards: { hasKey: () => false } }).createMachine({
@@ -132,4 +134,28 @@ test("machine explain names the throwing line", async () => {
 
 test("machine send says that the current state has ignored the event", async () => {
   expect(await cli("machine send inn.wicket close")).toBe("inn.wicket has ignored close, and its state is shut\n");
+});
+
+test("machine send succeeds if the process falls silent after the event", async () => {
+  await using proxy = await startTcpProxy(server.port);
+  const near = await connectNats({ servers: server.url, tree: "pub" });
+  const far = await connectNats({ servers: `127.0.0.1:${proxy.port}`, tree: "pub" });
+  onTestFinished(async () => void (await Promise.all([near.close(), far.close()])));
+  let hasPoured = false;
+  const pour = { actions: () => void (hasPoured = true) };
+  const machine = createMachine({ initial: "serving", states: { serving: { on: { pour } } } });
+  const wire = await connect({ servers: server.url });
+  onTestFinished(() => wire.close());
+  // The machine's answer names its state.
+  const isAnswer = (data: Uint8Array): boolean => hasPoured && Buffer.from(data).includes("serving");
+  wire.subscribe("ft.pub.>", { callback: (_, { data }) => void (isAnswer(data) && proxy.pause()) });
+  const options = { logger: "silent", failureDetector: { deadMs: PATIENCE_MS }, shutdownTimeoutMs: 100 } as const;
+  await using pub = createNode({ path: "pub", transport: near, ...options });
+  await using tap = createNode({ path: "pub.tap", transport: far, machine, ...options });
+  await Promise.all([pub.start(), tap.start()]);
+  await tap.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  const env = { NATS_URL: server.url, FRACTAL_TREE_NAME: "pub" };
+  const { stdout } = await runCli(["machine", "send", "pub.tap", "pour", "--root", "pub"], { env });
+  proxy.resume();
+  expect(stdout).toBe("pub.tap has processed pour, and its state is serving\n");
 });
