@@ -209,3 +209,10 @@ describe("rejects", () => {
     await expect(testing).rejects.toThrow(/more than 20, and context\.total grows/);
   });
 });
+
+it("a failing path has an arrow after each step, also for a machine without states", async () => {
+  const machine = createMachine({ on: { ring: {} } });
+  const check = (): void => assert.fail("wrong");
+  const failure = testNode((here) => createNode({ path: "bell", ...here, machine }), { check });
+  await expect(failure).rejects.toThrow(/^ {2}1\. start → $/m);
+});
