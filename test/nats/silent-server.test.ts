@@ -75,6 +75,24 @@ test("a root with only its own children keeps checking its server, and leaves a 
   await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
 });
 
+test.for(["t", "t.a"])("a root adds no checks of its server if %s would hold calls in an outage", async (pausing) => {
+  await using server = await startNatsServer();
+  await using first = await startTcpProxy(server.port);
+  await using second = await startTcpProxy(server.port);
+  const transport = await connectThrough(server.port, first, second);
+  const options = { transport, heartbeat: { minMs: 50, maxMs: 100 }, logger: "silent" } as const;
+  const at = (path: string) => ({ path, ...options, onOrphaned: path === pausing ? "pause" : "continue" }) as const;
+  await using root = createNode({ ...at("t"), children: [{ id: "a", start: () => createNode(at("t.a")) }] });
+  await root.start();
+  await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  const check = vi.spyOn(transport, "check");
+  let signs = 0;
+  transport.subscribe("ft.test.all.t", () => void signs++);
+  await vi.waitFor(() => expect(signs).toBeGreaterThan(10), PATIENTLY);
+  // The client's own pings, 5 s apart, still cause some.
+  expect(check.mock.calls.length).toBeLessThan(signs / 2);
+});
+
 test("a client returns to its server after a pause if all other addresses are out of reach", async () => {
   await using server = await startNatsServer();
   await using first = await startTcpProxy(server.port);

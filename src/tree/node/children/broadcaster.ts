@@ -174,8 +174,9 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
 
   showLife(): void {
     if (!this.#port.areLocal) return;
-    // It hears no peer through the server, whose silence would make it check.
-    if (!this.#port.hasParent) checkForMove(this.#core.options.transport);
+    const { localSessions, options } = this.#core;
+    // It hears no peer whose silence would make it check. But a failed check begins an outage, in which calls may wait.
+    if (!this.#port.hasParent && localSessions?.mayHoldCalls !== true) checkForMove(options.transport);
     this.#core.publish(this.#outlet, broadcastFrame([{ kind: "heartbeat.ack", seq: 0 }], this.session, this.clock));
   }
 

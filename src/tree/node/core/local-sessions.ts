@@ -20,7 +20,11 @@ import { SignTimers } from "./sign-timers.js";
 
 /** A running node. */
 interface LocalNode {
-  readonly core: ThreadNode["core"] & { readonly localSessions: LocalSessions | null; hasLocalSupervisor: boolean };
+  readonly core: ThreadNode["core"] & {
+    readonly options: { readonly onOrphaned: string };
+    readonly localSessions: LocalSessions | null;
+    hasLocalSupervisor: boolean;
+  };
   readonly owned: { owns(id: string): boolean };
   readonly children: { listenLocally(): void };
 }
@@ -30,6 +34,8 @@ type LocalNodes = ThreadNodes<LocalNode>;
 
 export class LocalSessions {
   readonly signTimers: SignTimers;
+  /** One of the nodes has had an `onOrphaned` with which calls wait in an outage (LSC7). */
+  mayHoldCalls = false;
   readonly #broker: Required<Pick<Transport, "route" | "collect">>;
   readonly #nodes: LocalNodes;
   readonly #isOurs = ({ core }: LocalNode): boolean => core.localSessions === this;
@@ -42,7 +48,8 @@ export class LocalSessions {
   }
 
   /** Call it before the node listens. */
-  meetSupervisor({ core }: LocalNode): void {
+  add({ core }: LocalNode): void {
+    if (core.options.onOrphaned !== "continue") this.mayHoldCalls = true;
     const parent = this.#nodes.at(parentPath(core.path) ?? "").findLast(this.#isOurs);
     if (parent?.owned.owns(lastToken(core.path)) !== true) return;
     parent.children.listenLocally();
