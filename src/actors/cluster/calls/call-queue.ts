@@ -9,6 +9,7 @@ import type { ActorShedder } from "./actor-shedder.js";
 import { type AnsweredRequest, BatchLimit } from "./batch-limit.js";
 import type { PendingCall } from "./pending-call.js";
 
+/** Claims do not count, so that machines send as many events in a round trip as other callers do. */
 const BATCH_BYTES_MAX = 32_768;
 /** What surrounds the data and the key of a call in a request. */
 const ITEM_BYTES = 32;
@@ -37,17 +38,19 @@ export class CallQueue extends LinkedList<PendingCall> {
     if (first === null) return [];
     const batch = [first];
     if (first.next === null) return batch;
-    const bytesMax = Math.min(BATCH_BYTES_MAX, messageBytes / 2);
     const limit = this.#batchLimits?.get(limitedAs(first.operation));
     const callsMax = Math.min(batchMax, limit?.eventsMax(first.timeoutMs) ?? Infinity);
     let bytes = bytesOf(first);
+    let claimBytes = claimBytesOf(first.sender);
     for (
       let pending: PendingCall | null = first.next;
       pending !== null && batch.length < callsMax;
       pending = pending.next
     ) {
       bytes += bytesOf(pending);
-      if (pending.operation !== first.operation || bytes > bytesMax) break;
+      claimBytes += claimBytesOf(pending.sender);
+      const hasRoom = bytes <= BATCH_BYTES_MAX && bytes + claimBytes <= messageBytes / 2;
+      if (pending.operation !== first.operation || !hasRoom) break;
       batch.push(pending);
     }
     return batch;
@@ -59,7 +62,7 @@ function limitedAs(operation: ActorOperation): ActorOperation {
   return operation === "createAndSend" ? "send" : operation;
 }
 
-function bytesOf({ data, key, meta, sender }: PendingCall): number {
+function bytesOf({ data, key, meta }: PendingCall): number {
   const texts = Buffer.byteLength(key ?? "") + (meta === undefined ? 0 : Buffer.byteLength(JSON.stringify(meta)));
-  return ITEM_BYTES + data.length + texts + claimBytesOf(sender);
+  return ITEM_BYTES + data.length + texts;
 }

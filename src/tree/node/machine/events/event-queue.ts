@@ -9,6 +9,8 @@ const EVENTS_MAX = 131_072;
 const AWAY_EVENTS_MAX = 10_000;
 const BYTES_MAX = 64 * 1_024 * 1_024;
 const BATCH_EVENTS_MAX = 256;
+/** Claims do not count, so that actors send as many events in a round trip as nodes do. */
+const BATCH_BYTES_MAX = 131_072;
 
 export interface QueuedEvent {
   /** A copy, which later changes of the sender's object do not reach. */
@@ -85,14 +87,17 @@ export class EventQueue {
   }
 
   /** Returns the oldest events that can travel in one call, at least one. They stay in the queue. */
-  peekBatch(bytesMax: number): readonly QueuedEvent[] {
+  peekBatch(roomBytes: number): readonly QueuedEvent[] {
     const countMax = this.takesLists ? BATCH_EVENTS_MAX : 1;
     const batch: QueuedEvent[] = [];
     let bytes = 0;
+    let claimBytes = 0;
     for (const queued of this.#events) {
-      bytes += queued.bytes + claimBytesOf(queued.actor);
+      bytes += queued.bytes;
+      claimBytes += claimBytesOf(queued.actor);
+      const hasRoom = bytes <= BATCH_BYTES_MAX && bytes + claimBytes <= roomBytes;
       const [first = queued] = batch;
-      const fits = batch.length < countMax && bytes <= bytesMax && areAlike(queued, first);
+      const fits = batch.length < countMax && hasRoom && areAlike(queued, first);
       if (!fits && batch.length > 0) break;
       batch.push(queued);
     }

@@ -43,7 +43,6 @@ import { EventQueue, type QueuedEvent } from "./event-queue.js";
 import type { EventCall, MachineProbe } from "../machine-probes.js";
 import type { Projections } from "../projections.js";
 
-const BATCH_BYTES_MAX = 131_072;
 /** A call gets at least this share of `commandTimeoutMs` (MOB6). */
 const CALL_SHARE_MIN = 0.1;
 const RETRY_MIN_MS = 5;
@@ -240,7 +239,7 @@ export class Outbox {
     if (queue.addressee?.phase === "next") return this.#awaitStart(queue, queue.addressee);
     if (listed?.mayBeListed(id) === true) return this.#awaitStart(queue, listed.listWaiters);
     this.#projections?.sendDocument(id); // MOB7
-    const oldest = queue.peekBatch(Math.min(BATCH_BYTES_MAX, this.#core.maxBodyBytes() / 2));
+    const oldest = queue.peekBatch(this.#core.maxBodyBytes() / 2);
     if (heldCount === undefined && this.#options.probe?.holds(this.#toEventCall(queue, oldest)) === true) return;
     const batch = heldCount === undefined ? oldest : oldest.slice(0, heldCount);
     this.#call(queue.path, batch).then(
