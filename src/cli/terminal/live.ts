@@ -75,7 +75,7 @@ export async function live(args: readonly string[]): Promise<number> {
         return { items, hasMore: next !== null };
       });
     }
-    const actor = await read(here, "liveActor", { kind, id });
+    const actor = await read(here, "liveActor", { kind, id, withCrash: true });
     const absence = new WrongStateError(`no replica runs the live actor ${kind} ${id}`);
     if (actor === null) throw absence;
     const { chart: _, ...facts } = actor;

@@ -35,7 +35,7 @@ export async function explainMachine(
 async function find(here: Visit): Promise<Found> {
   let machine: Machine;
   try {
-    machine = await atNodeOrAlias(here, (path) => read(here, "machine", { path }));
+    machine = await atNodeOrAlias(here, (path) => read(here, "machine", { path, withCrash: true }));
   } catch (error) {
     const crashed = codeOf(error) === "WRONG_STATE" ? await crashedSingleton(here) : undefined;
     if (crashed === undefined) throw error;
@@ -58,7 +58,9 @@ async function crashedSingleton(here: Visit): Promise<Machine | undefined> {
   const below = here.path.split(".").slice(2);
   const standbys = (alias?.rows ?? []).filter(({ singleton, unseen }) => singleton !== "active" && unseen === "");
   const paths = standbys.map(({ path }) => [path, ...below].join("."));
-  const machines = await Promise.all(paths.map((path) => read(here, "machine", { path }).catch(() => null)));
+  const machines = await Promise.all(
+    paths.map((path) => read(here, "machine", { path, withCrash: true }).catch(() => null)),
+  );
   const crashed = machines.flatMap((machine) => (machine?.lastCrash === undefined ? [] : [machine]));
   return crashed.toSorted((one, other) => crashedAtMs(other) - crashedAtMs(one))[0];
 }

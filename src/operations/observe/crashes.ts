@@ -2,6 +2,7 @@
 import { REPORT_LENGTH_MAX } from "../../tree/crash/crash-report.js";
 import { areCrashedRuns, type CrashedRun, crashingStepOf, parseReport } from "../../tree/crash/evidence.js";
 import type { DetailQuestion, MachineDetail } from "../../tree/node/machine/views/operations.js";
+import { param } from "./params.js";
 import { type Payload, payload } from "./payloads.js";
 import type { Source } from "./source.js";
 
@@ -11,6 +12,9 @@ const REPORT_KEPT_MS = 10_000;
 const SHOWN_REPORT_LENGTH_MAX = 3 * REPORT_LENGTH_MAX;
 
 export const FRESH_WITH_CRASH: DetailQuestion = { boot: "", after: 0, withCrash: true };
+
+/** Asks a reading for the last crash. It then also answers for a machine that is down, which a probe would take for healthy. */
+export const WITH_CRASH = { withCrash: param.optional(param.flag, false) };
 
 /** Oldest first. Empty if they are garbled. */
 export function crashedRunsOf({ crashes }: MachineDetail): readonly CrashedRun[] {

@@ -42,7 +42,7 @@ async function shop(options: object, transport = memoryTransport()) {
   await root.until("SYNCHRONIZED", WAIT);
   const observer = new Observer(root);
   const read = (path = "shop.till", payloads: true | { hide: string[] } = true) =>
-    observer.read("machine", { path }, { payloads });
+    observer.read("machine", { path, withCrash: true }, { payloads });
   const send = (type: string, fields = {}, path = "shop.till") => machineAt(root, path).send({ type, ...fields });
   const jam = (path = "shop.till") => expect(send("jam", {}, path)).rejects.toMatchObject({ code: "MACHINE_CRASHED" });
   const absent = (path = "shop.till") =>
@@ -52,6 +52,16 @@ async function shop(options: object, transport = memoryTransport()) {
 }
 
 const withTill = (options = {}) => shop({ children: [{ id: "till", machine: till }], ...options });
+
+it("the reading of a machine that is down fails, unless it asks for the crash", async () => {
+  const { observer, read, jam, absent } = await shop({
+    children: [{ id: "till", machine: till, restart: "temporary" }],
+  });
+  await jam();
+  await absent();
+  await expect(observer.read("machine", { path: "shop.till" })).rejects.toThrow("child");
+  expect(await read()).toMatchObject({ status: "error" });
+});
 
 describe("a step", () => {
   it("names its sender, says whether that is a machine, and marks an ignored event", async () => {
@@ -76,7 +86,7 @@ describe("a step", () => {
       .of(liveKind("till", till, { restart: "transient" }))
       .start("a");
     for (const type of ["note", "jam", "knock", "echo", "jam", "knock"]) await actor.send({ type }).catch(() => {});
-    const lastCrash = (await observer.read("liveActor", { kind: "till", id: "a" }))?.lastCrash;
+    const lastCrash = (await observer.read("liveActor", { kind: "till", id: "a", withCrash: true }))?.lastCrash;
     const texts = ["jam from shop", "note", "echo from shop", "knock from shop", "xstate.init"];
     expect(lines.findLast(({ event }) => event === "live.crashed")).toMatchObject({
       state: "open",

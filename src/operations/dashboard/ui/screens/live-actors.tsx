@@ -82,7 +82,7 @@ function Actors({ kind, total, byState }: { kind: string; total: number; byState
 }
 
 export function LiveActorScreen({ id, query: { kind = "" } }: Route) {
-  const live = unknownIfStale(useReading("liveActor", { kind, id }));
+  const live = unknownIfStale(useReading("liveActor", { kind, id, withCrash: true }));
   const actor = live.value;
   return (
     <>

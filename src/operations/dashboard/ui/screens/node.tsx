@@ -87,7 +87,7 @@ export function NodeScreen({ id: path }: Route) {
 
 /** The statechart of the user's machine. If the node has never answered, the rest of the page says why. */
 function UserChart({ path }: { path: string }) {
-  const live = unknownIfStale(useReading("machine", { path }));
+  const live = unknownIfStale(useReading("machine", { path, withCrash: true }));
   if (live.value === undefined) return null;
   return (
     <Loaded live={live}>
