@@ -1,6 +1,7 @@
 /** `fractal-tree machine explain` and `explain machine`. They fail for a machine that is down, even if they show its crash. */
 import { CommandError, type CommandErrorDetails } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
+import { briefly } from "../../operations/observe/in-time.js";
 import type { Read } from "../../operations/observe/model.js";
 import { findAlias } from "../../operations/observe/singleton-alias.js";
 import { MACHINE_DETAIL } from "../../tree/node/machine/views/operations.js";
@@ -54,7 +55,7 @@ function errorOf({ path, absence = "", absenceCode }: Machine): CommandError {
 
 /** A singleton that has crashed in one replica may have moved to another, or may run nowhere. Returns its latest crash. */
 async function crashedSingleton(here: Visit): Promise<Machine | undefined> {
-  const alias = await findAlias(here.observer.source, here.path).catch(() => null);
+  const alias = await findAlias(briefly(here.observer.source), here.path).catch(() => null);
   const below = here.path.split(".").slice(2);
   const standbys = (alias?.rows ?? []).filter(({ singleton, unseen }) => singleton !== "active" && unseen === "");
   const paths = standbys.map(({ path }) => [path, ...below].join("."));

@@ -13,6 +13,12 @@ export function inTime<Value>(source: Source, what: string, answer: Promise<Valu
   return deadline.race(answer).finally(() => deadline.close());
 }
 
+/** For a question whose answer is only an extra. A silent node then leaves time for the rest of the reading or action. */
+export function briefly<Asker extends Pick<Source, "within">>(asker: Asker, leftMs = asker.within.timeoutMs): Asker {
+  const timeoutMs = Math.max(1, Math.ceil(leftMs / 10));
+  return { ...asker, within: { ...asker.within, timeoutMs } };
+}
+
 interface ProgressWatch {
   /** The source to give to the action. */
   readonly source: Source;

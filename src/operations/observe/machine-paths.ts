@@ -5,6 +5,7 @@
 import { MACHINE_DETAIL } from "../../tree/node/machine/views/operations.js";
 import type { TreeRow } from "../../tree/node/view/tree-view.js";
 import { FRESH_WITH_CRASH } from "./crashes.js";
+import { briefly } from "./in-time.js";
 import type { Source } from "./source.js";
 import { runsMachine } from "./words.js";
 
@@ -16,7 +17,7 @@ const EVIDENCE_MS = 1_000;
 export async function machinePathsIn(source: Source, rows: readonly TreeRow[]): Promise<string[]> {
   const down = rows.filter((row) => !isKnownMachine(row) && row.problem !== "" && row.serves.length === 0);
   const asked = down.slice(0, DOWN_ASKED_MAX);
-  const answers = await Promise.all(asked.map(({ path }) => hasMachine(source, path)));
+  const answers = await Promise.all(asked.map(({ path }) => hasMachine(briefly(source), path)));
   const machines = [...rows.filter(isKnownMachine), ...asked.filter((_, place) => answers[place])];
   return machines.map(({ path }) => path).toSorted();
 }
