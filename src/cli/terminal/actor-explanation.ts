@@ -22,7 +22,7 @@ const SENDERS_NOTE = "some senders are not known: they are not stored, so they a
 const FAILED_STATES: ReadonlySet<string> = new Set(["dead", "expired", "cancelled", "failed"]);
 
 export async function explainActor(here: Visit, kind: string, id: string): Promise<Explanation> {
-  const actor = await read(here, "actor", { kind, id });
+  const actor = await read(here, "actor", { kind, id, withCrash: true });
   const { chart: _, ...found } = actor;
   const { status, state, host, shard, revision } = found;
   const handled = await readHandledFailure(here, actor);

@@ -11,7 +11,7 @@ import { WrongStateError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { type MachineChart, sourceName } from "../../tree/statechart/describe.js";
 import { activeStates } from "../../tree/statechart/view.js";
-import { reportPayloadOf } from "./crashes.js";
+import { reportPayloadOf, WITH_CRASH } from "./crashes.js";
 import { ACTOR_FILTER, countOptionsOf } from "./actor-filter.js";
 import { eventText, handledEvents, innermostText, sentText, stateText } from "./charts.js";
 import { EVENT, eventOf } from "./machines.js";
@@ -21,7 +21,6 @@ import { reading, serviceAction, type Source } from "./source.js";
 
 const KIND = { kind: param.text };
 const ACTOR = { ...KIND, id: param.text };
-const EXTRAS = { withCrash: true, withSteps: true };
 const DISCARDABLE: ReadonlySet<ActorPause["cause"]> = new Set(["timer", "message"]);
 
 /** A count is kept for a millisecond per so many actors, so a kind with a million is counted every ten seconds. */
@@ -68,9 +67,10 @@ export const ACTOR_READINGS = {
   ),
 
   /** Events are listed newest first. `failedAtMs` is the time of the latest that reports a failed invocation. */
-  actor: reading(ACTOR, async (source, { kind, id }) => {
+  actor: reading({ ...ACTOR, ...WITH_CRASH }, async (source, { kind, id, withCrash }) => {
+    const extras = { withCrash, withSteps: true };
     const [actor, chart] = await ifHosted(source, kind, (handle) =>
-      Promise.all([KindHandle.explainForTools(handle, id, EXTRAS, source.within), handle.describe(source.within)]),
+      Promise.all([KindHandle.explainForTools(handle, id, extras, source.within), handle.describe(source.within)]),
     );
     const { status, version, revision, createdAtMs, updatedAtMs, summary, pause, parkedMessages, host, shard } = actor;
     const work = actor.invocations.flatMap(({ handoff }) => handoff ?? []);

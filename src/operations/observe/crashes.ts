@@ -13,7 +13,10 @@ const SHOWN_REPORT_LENGTH_MAX = 3 * REPORT_LENGTH_MAX;
 
 export const FRESH_WITH_CRASH: DetailQuestion = { boot: "", after: 0, withCrash: true };
 
-/** Asks a reading for the last crash. It then also answers for a machine that is down, which a probe would take for healthy. */
+/**
+ * Asks a reading for the last crash. That is no default: the reading then also answers for a machine that is down, which a probe
+ * would take for healthy, and the host of a paused actor computes its failed step again.
+ */
 export const WITH_CRASH = { withCrash: param.optional(param.flag, false) };
 
 /** Oldest first. Empty if they are garbled. */
@@ -33,16 +36,21 @@ export function reportPayloadOf({ report }: { readonly report?: unknown }): Payl
 
 /**
  * Adds the report of the detail's last crash. A page asks for its reading again and again, so a report is fetched only for
- * a crash that is new. If the machine crashes again in between, the later answer counts as a whole.
+ * a crash that is new. If the machine crashes again in between, the later answer counts as a whole. The reading has
+ * begun at `startMs`, and goes without a report that would make it late.
  */
 export async function withReport<Detail extends MachineDetail>(
-  { memo }: Source,
+  { endpoint, within, memo }: Source,
+  startMs: number,
   detail: Detail,
-  ask: (question: DetailQuestion) => Promise<Detail | null>,
+  ask: (question: DetailQuestion, within: Source["within"]) => Promise<Detail | null>,
 ): Promise<Detail> {
   const crash = crashIdOf(detail);
   if (crash === "" || detail.hasReport !== true) return detail;
-  const load = (): Promise<Detail | null> => ask({ ...FRESH_WITH_CRASH, withReport: true }).catch(() => null);
+  const leftMs = startMs + within.timeoutMs - endpoint.clock.now();
+  const timeoutMs = Math.max(1, Math.floor(leftMs / 2));
+  const load = (): Promise<Detail | null> =>
+    ask({ ...FRESH_WITH_CRASH, withReport: true }, { ...within, timeoutMs }).catch(() => null);
   const isSame = (later: Detail | null): boolean => later !== null && crashIdOf(later) === crash;
   const later = await memo.get(["crash report", crash], load, (each) => (isSame(each) ? REPORT_KEPT_MS : 0));
   if (later?.report === undefined) return detail;

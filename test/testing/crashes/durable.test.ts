@@ -39,7 +39,8 @@ async function paused(
   await app.actors.of(courier).create("c1");
   await app.pass(60_000);
   const observer = new Observer(app.node);
-  const read = (payloads: PayloadPolicy) => observer.read("actor", { kind: "order", id: "o1" }, { payloads });
+  const read = (payloads: PayloadPolicy) =>
+    observer.read("actor", { kind: "order", id: "o1", withCrash: true }, { payloads });
   const before = await app.actors.of(order).explain("o1");
   const readings = { shown: await read(true), withheld: await read(false), hiding: await read({ hide: ["card"] }) };
   expect(before.status).toBe("paused");
@@ -120,7 +121,11 @@ describe("a paused actor", () => {
     const later = cluster.node("later", { revealPayloads: true });
     await cluster.settle(later.until("SYNCHRONIZED"));
     await cluster.settle(actors(later).host([kind], { state: cluster.state }));
-    const reading = new Observer(cluster.root).read("actor", { kind: "order", id: "o1" }, { payloads: true });
+    const reading = new Observer(cluster.root).read(
+      "actor",
+      { kind: "order", id: "o1", withCrash: true },
+      { payloads: true },
+    );
     expect(await outcomes(order, await cluster.settle(reading))).toEqual(REPEATED);
   });
 

@@ -27,8 +27,18 @@ export function loggedReport(
   return report === null ? {} : { report: new ClearedJson(report) };
 }
 
+/** A page asks again and again, and a slow step would block the host each time. */
+const reportsByPause = new WeakMap<object, string | null>();
+
 /** Returns the JSON of the report. Null if the event is not stored, or its step no longer throws. It has no effects. */
 export function reportOnDemand(context: ShardContext, record: ActorRecord): string | null {
+  const { pause } = record;
+  if (pause === null) return null;
+  if (!reportsByPause.has(pause)) reportsByPause.set(pause, repeatStep(context, record));
+  return reportsByPause.get(pause) ?? null;
+}
+
+function repeatStep(context: ShardContext, record: ActorRecord): string | null {
   const input = context.revealPayloads ? pausingInput(record) : null;
   if (input === null || record.pause === null) return null;
   try {

@@ -26,7 +26,7 @@ type Actor = Read<"actor">;
 type Pause = NonNullable<Actor["pause"]>;
 
 export function ActorScreen({ id, query: { kind = "" } }: Route) {
-  const read = useReading("actor", { kind, id });
+  const read = useReading("actor", { kind, id, withCrash: true });
   const live = unknownIfStale(read);
   const actor = live.value;
   return (
