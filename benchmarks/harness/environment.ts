@@ -86,7 +86,7 @@ async function packageVersions(): Promise<readonly string[]> {
 /** What the benchmarks write themselves is no change. */
 async function commit(): Promise<string> {
   try {
-    const generated = [":!docs/reference/performance.md", ":!benchmarks/results", ":!benchmarks/charts"];
+    const generated = [":!docs/reference/performance.md", ":!docs/reference/*.svg", ":!benchmarks/results"];
     const changes = await output("git", "status", "--porcelain", "--", ".", ...generated);
     return `${await output("git", "rev-parse", "--short", "HEAD")}${changes === "" ? "" : "+"}`;
   } catch {
