@@ -28,7 +28,7 @@ export const APPLICATIONS: Topic = {
     {
       name: "app",
       answer:
-        "Workflows are several times faster than in DBOS. Tasks are slower and mostly cost more CPU time than in pg-boss and Graphile Worker, but usually win if those get a call for each job. NATS shortens single calls a little, without clearly raising throughput.",
+        "Workflows are several times faster than in DBOS. Tasks are slower and mostly cost more CPU time than in pg-boss and Graphile Worker, but usually win if those get a call for each job. NATS brings no clear gain in latency or throughput.",
       method:
         'Each product has two processes on the same cores, and CPU time includes PostgreSQL\'s. The replicas call `create` for each task. A peer gets 1,000 jobs in one call, or "per job" one call for each. Tuned replicas have 100 slots and a prefetch of 400, and the peers then fetch in batches.',
       figures: [
@@ -82,7 +82,7 @@ export const APPLICATIONS: Topic = {
     {
       name: "live",
       answer:
-        "A local event costs twice as much as in plain XState. Remote events are faster than in socket.io, but broadcasts are slower, and cost three times the CPU time.",
+        "A local event costs nearly three times as much as in plain XState. Remote events are faster than in socket.io, but broadcasts are slower, and cost four times the CPU time.",
       method: "Replicas use PostgreSQL without NATS, and socket.io its PostgreSQL adapter.",
       figures: [
         compared("CPU for a local event", "live actors", "local event, CPU", named("XState")),

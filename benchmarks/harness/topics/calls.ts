@@ -48,7 +48,7 @@ export const CALLS: Topic = {
     },
     {
       name: "overhead",
-      answer: "It adds 1.5 to 3 ms, which matters for short handlers.",
+      answer: "It adds about 1 ms, as a plain request does. That matters for short handlers.",
       method: "Each node runs one handler at a time.",
       figures: [1, 10].map((ms) =>
         compared(`A call whose handler waits ${ms} ms`, "as commands", `${ms} ms tasks, time for each`, {
@@ -59,11 +59,13 @@ export const CALLS: Topic = {
     },
     {
       name: "soak",
-      answer: "Yes, for 36 seconds.",
-      method: "Each run has nine slices, with no forced garbage collection between them.",
+      answer:
+        "Memory stays flat, and no call is lost. Latency does not stay flat: in two of three runs the worker fell behind for seconds, and refused some calls as overloaded.",
+      method: "Each run lasts 36 seconds and has nine slices, with no forced garbage collection between them.",
       figures: [
         ["Calls", "rate", { peak: "peak rate" }],
         ["Calls lost", "lost commands"],
+        ["Calls refused", "refused commands"],
         ["p50 in the slowest slice", "highest p50 of any slice"],
         ["Latency, p99", "p99"],
         ["Growth of p50 from the first third to the last", "p50, last third of first"],
@@ -78,9 +80,9 @@ export const CALLS: Topic = {
     {
       name: "growth",
       answer:
-        "Mostly a little, and less than twice as much. But a workflow run costs about three times as much once it has to wait in the queue, beyond `runsMax`.",
+        "Mostly less than twice as much. A call that waits for capacity costs a little more than that. A workflow run costs about five times as much once it has to wait in the queue, beyond `runsMax`.",
       method:
-        "A figure is an item's CPU time among thousands, divided by that among a tenth as many. Fifteen further workloads stay below 1.6.",
+        "A figure is an item's CPU time among thousands, divided by that among a tenth as many. Fifteen further workloads stay below 1.8.",
       figures: Object.entries(GROWING).map(([label, workload]) => [label, `${workload}, ${GROWTH}`]),
     },
   ],
@@ -98,7 +100,7 @@ export const OVERLOAD: Topic = {
     {
       name: "overload",
       answer:
-        "It keeps answering at nearly its capacity, and recovers at once. With default options, it first needs time to find that capacity. Moleculer does as well if its queue is sized by hand. Workflows reach only four fifths.",
+        "It keeps answering at nearly its capacity, and recovers at once. With default options, it first needs time to find that capacity. Moleculer does as well if its queue is sized by hand.",
       method:
         "Calls arrive at five times the capacity, with a deadline of 1 s. A figure is the share of the capacity that is answered in time. With default options, the first 15 s are not counted. In the other rows and the picture, the concurrency is sized by hand, and the first 4 s are not counted. A recovery of 19 deadlines means that the service did not recover.",
       picture: {

@@ -8,7 +8,7 @@ export const WORK: Topic = {
   benchmarks: [
     {
       name: "tasks",
-      answer: "It is faster than BullMQ in bulk. Short tasks leave a worker idle for long, unless it prefetches.",
+      answer: "It is about as fast as BullMQ in bulk. Short tasks leave a worker idle for long, unless it prefetches.",
       method: "The queue is stored in JetStream. BullMQ has one worker with a concurrency of 100, and uses `addBulk`.",
       figures: [
         compared("Tasks created, claimed and completed", "board", "create + claim + complete, rate", {
@@ -73,7 +73,7 @@ export const RECIPES: Topic = {
     {
       name: "recipes",
       answer:
-        "Ten items in a task divide its cost by nine. Corking, which batches a socket's writes, raises the rate of many broadcasts, and makes a single one cost more.",
+        "Ten items in a task divide its cost by eight. Corking, which batches a socket's writes, raises the rate of many broadcasts, and makes a single one cost more.",
       method:
         "One replica runs empty tasks, and CPU time includes PostgreSQL's. Broadcasts go to rooms of 25 WebSockets.",
       figures: [
@@ -94,7 +94,8 @@ export const LOCKS: Topic = {
   benchmarks: [
     {
       name: "agreement",
-      answer: "Many locks are faster than in etcd, and a single lock is slower. Replacing a killed root takes seconds.",
+      answer:
+        "Many locks are faster than in etcd, and a single lock is a little slower. Replacing a killed root takes seconds.",
       method: "A child takes and releases locks over NATS. JetStream has one replica, and does not sync each write.",
       figures: [
         compared("Locks, one at a time", "lock on JetStream", "1 in flight, rate", ETCD_LOCK),
@@ -128,7 +129,7 @@ export const FLEETS: Topic = {
     {
       name: "fleet",
       answer:
-        "A document crosses a slow link once, and no outage or deploy restarts a device. Confinement adds a fifth to the CPU time. A task that is passed to a site's queue (linked) costs nearly twice a plain one.",
+        "A document crosses a slow link once, and no outage or deploy restarts a device. Confinement adds about a sixth to the CPU time of a task. A task that is passed to a site's queue (linked) costs nearly twice a plain one.",
       method:
         "The sites are simulated. Bytes count both directions, without the overhead of NATS, TCP and TLS. The CPU time of tasks is measured over real NATS.",
       figures: [

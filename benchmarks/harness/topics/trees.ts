@@ -29,7 +29,7 @@ const IDLE_PARENT = "idle parent of 10,000 children over NATS";
 
 /** The label names the release of the saved result, so change it when you save one against another release. */
 function ofService(label: string, reading: string): Figure {
-  return compared(label, "this build", reading, { twin: "plain", "0.10.0": "other build" });
+  return compared(label, "this build", reading, { twin: "plain", "0.11.0": "other build" });
 }
 
 export const TREES: Topic = {
@@ -38,7 +38,7 @@ export const TREES: Topic = {
     {
       name: "supervision",
       answer:
-        "Far more than in OTP: 4 to 10 times the memory, and 8 to 70 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000.",
+        "Far more than in OTP: 4 to 10 times the memory, and 6 to 90 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000.",
       method:
         "The children run in their supervisor's process, and have no machine unless a row says so. OTP runs `gen_server`s on one scheduler. XState's `spawn` supervises nothing. Times are the CPU time of the whole process.",
       figures: [
@@ -59,9 +59,9 @@ export const TREES: Topic = {
     {
       name: "service",
       answer:
-        "About four times as much as its unsupervised twin on plain XState and nats.js while its connections stay. A connection that comes and goes costs about thirteen times as much as the twin's.",
+        "About three and a half times as much as its unsupervised twin on plain XState and nats.js while its connections stay. A connection that comes and goes costs about nine times as much as the twin's.",
       method:
-        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. In a later phase, ten connections a second are replaced, each with its machine. All variants run at once, and CPU time includes the server's.",
+        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. In a later phase, ten connections a second are replaced, each with its machine. All variants run at once, and CPU time includes the server's. An idle child's cost is a small difference of two readings, so noise can make it negative.",
       figures: [
         ofService("CPU of the service", "whole service, CPU"),
         ofService("An event", "an event, messages"),
@@ -83,7 +83,7 @@ export const TREES: Topic = {
     },
     {
       name: "fanout",
-      answer: "Little more than one message. An answer takes about three times the CPU time of bare nodes.",
+      answer: "About one message. An answer takes two and a half times the CPU time of bare nodes.",
       method:
         "A parent calls all of its children twenty times. Bare nodes exchange the same calls and answers without heartbeats, recovery or validation. The NATS server counts the messages, and its CPU time is included.",
       figures: [
@@ -96,7 +96,7 @@ export const TREES: Topic = {
     {
       name: "heartbeats",
       answer:
-        "A third as many messages as fixed intervals that tolerate two lost beats, but no less CPU time. An idle tree of 10,000 over NATS needs almost half a core.",
+        "A third as many messages as fixed intervals that tolerate two lost beats, and somewhat less CPU time. An idle tree of 10,000 over NATS needs over a quarter of a core.",
       method:
         "Heartbeats are counted in a simulation. Over NATS, the children run in two other processes. The figure for one process is scaled up from 2,500 links.",
       figures: [
