@@ -9,7 +9,7 @@ import { join, relative } from "node:path";
 const [folder, exitCode] = process.argv.slice(2);
 
 /** As in test/support/suites.ts. */
-const QUICK_SECONDS = 3;
+const QUICK_SECONDS = 1;
 
 /** A run that was killed may have left half a report. */
 function readReport(name) {

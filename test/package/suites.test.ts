@@ -67,9 +67,9 @@ it("the quick suite has every test of users' machines, and less of the periphera
   const durations = {
     "test/tree/machine-node/slow.test.ts": 20,
     "test/tree/node/slow.test.ts": 20,
-    "test/tree/node/medium.test.ts": 2,
-    "test/cli/medium.test.ts": 2,
-    "test/cli/quick.test.ts": 1,
+    "test/tree/node/medium.test.ts": 0.8,
+    "test/cli/medium.test.ts": 0.8,
+    "test/cli/quick.test.ts": 0.4,
   };
   expect(selectQuick(Object.keys(durations), durations, [])).toEqual([
     "test/tree/machine-node/slow.test.ts",

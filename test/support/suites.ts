@@ -120,14 +120,14 @@ export const IN_VIRTUAL_TIME = without(ALL, WITH_PROCESSES, END_TO_END, MUTATION
 export const GATE = without(ALL, RELEASE, MUTATIONS);
 
 /** A file that takes at most this long is quick. */
-const QUICK_SECONDS = 3;
+const QUICK_SECONDS = 1;
 
 /** Users' machines are the library's main use, so `npm test` runs all their tests, however slow. */
 const CENTRAL = /^test\/tree\/machine-node\//;
 
 /** The folders that make room for the central tests, by a lower limit. */
 const PERIPHERAL = /^test\/(?:cli|compat|coordination|log|operations|postgres|root|workflows|workstreams)\//;
-const PERIPHERAL_QUICK_SECONDS = 1.5;
+const PERIPHERAL_QUICK_SECONDS = 0.5;
 
 function isQuick(file: string, seconds: number): boolean {
   return CENTRAL.test(file) || seconds <= (PERIPHERAL.test(file) ? PERIPHERAL_QUICK_SECONDS : QUICK_SECONDS);
