@@ -10,7 +10,6 @@ import type {
   AnyActor,
   AnyActorRef,
   AnyEventObject,
-  AnyMachineSnapshot,
   AnyStateMachine,
   InspectionEvent,
   StateValue,
@@ -25,6 +24,7 @@ import { hasEffect } from "./has-effect.js";
 import { type Mail, Mailboxes } from "./mailboxes.js";
 import type { PlainActor } from "./plain-actor.js";
 import { recordedType, type StepRecord } from "./step-record.js";
+import type { PartialSnapshot } from "./view.js";
 
 export const INNER_MACHINES_MAX = 100;
 export const INNER_STEPS_MAX = 100;
@@ -64,9 +64,6 @@ interface Running {
   /** Null until the first microstep of the current event. */
   isHandled: boolean | null;
 }
-
-/** A machine that throws in its first step has no value. */
-type PartialSnapshot = Partial<AnyMachineSnapshot> & Pick<AnyMachineSnapshot, "status">;
 
 /** Counts in the whole process, so that a later recording repeats no number. */
 let runCount = 0;

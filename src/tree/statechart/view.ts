@@ -1,5 +1,5 @@
 /** What callers see of a user's machine, and the functions that read a state value. Shared by nodes and durable actors. */
-import type { AnyStateMachine, ContextFrom, OutputFrom, SnapshotFrom, StateValue } from "xstate";
+import type { AnyMachineSnapshot, AnyStateMachine, ContextFrom, OutputFrom, SnapshotFrom, StateValue } from "xstate";
 import { isReservedType, ROUTE_EVENT } from "../protocol/machine-events.js";
 
 /** Of the `machineState` in a row of the tree view. */
@@ -18,6 +18,14 @@ export interface MachineView<Machine extends AnyStateMachine = AnyStateMachine> 
   readonly output?: OutputFrom<Machine>;
   /** The message of the unhandled error, if the status is `error`. */
   readonly error?: string;
+}
+
+/** In older versions of XState, a machine that throws in its first step has only a status and an error. */
+export type PartialSnapshot = Partial<AnyMachineSnapshot> & Pick<AnyMachineSnapshot, "status">;
+
+export function viewOf({ value = {}, context, status, tags, output }: PartialSnapshot): MachineView {
+  const view = { value, context, status, tags: tags === undefined || tags.size === 0 ? [] : [...tags].toSorted() };
+  return status === "done" ? { ...view, output } : view;
 }
 
 /** A state to wait for, as `snapshot.matches` takes it: `"paid"` or `{ paid: "shipped" }`. */

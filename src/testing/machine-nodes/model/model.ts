@@ -3,7 +3,7 @@ import { machinesOfStarters } from "../../../tree/node/machine/children.js";
 import { type MachineHost, machineHostOf } from "../../../tree/node/machine/host.js";
 import type { Node } from "../../../tree/node/node.js";
 import { lastToken } from "../../../tree/protocol/path.js";
-import { viewOf } from "../../../tree/statechart/plain-actor.js";
+import { viewOf } from "../../../tree/statechart/view.js";
 import type { MachineView } from "../../../tree/statechart/view.js";
 import { type MachineRun, SETTLE_MS } from "../machine-run.js";
 import type { MachineSituation, MachineTestSettings, SentEvent } from "../options.js";

@@ -11,7 +11,7 @@ import { ONE_WAY } from "../../../protocol/machine-events.js";
 import type { Meta } from "../../../protocol/messages.js";
 import { EndlessLoopError } from "../../../statechart/loop-bounds.js";
 import { routeProblem } from "../../../statechart/own-routes.js";
-import type { PlainActor, PlainStep, StepCheck } from "../../../statechart/plain-actor.js";
+import type { PlainActor, PlainStep } from "../../../statechart/plain-actor.js";
 import { type Sender, senderOf } from "../../../statechart/step-marks.js";
 import { eventProblem, type MachineView } from "../../../statechart/view.js";
 import type { HandlerContext } from "../../options/commands.js";
@@ -92,7 +92,8 @@ function step(to: Receiver, event: AnyEventObject, meta: Meta | null, sender: Se
   to.actor?.timers.fireOverdue();
   assertRunning(to);
   const isOneWay = meta?.[ONE_WAY] !== undefined;
-  const checkView: StepCheck = (after, before) => history.rejectionOf(event.type, after, before);
+  const checkView = (after: MachineView, before: MachineView): Error | null =>
+    history.rejectionOf(event.type, after, before);
   const rejection = to.actor?.send(event, isOneWay ? null : checkView, sender); // REC2
   if (rejection instanceof EndlessLoopError) {
     throw machineFailure(rejection.code, `the event ${event.type} was rejected, because ${rejection.message}`);

@@ -1,0 +1,217 @@
+/**
+ * The XState _system_ of a `PlainActor`: its _root_ actor, which runs the user's machine, and all that this invokes or spawns.
+ * Every step and action of these actors passes through here (guarded-logic.ts), and gets the rules that XState lacks.
+ *
+ * GSY1. No actor runs for ever (loop-bounds.ts). A step that never settles throws. An endless chain of events crashes the
+ *       root actor, because its earlier events have taken effect.
+ * GSY2. An actor that fails leaves no child running.
+ * GSY3. An async action that rejects crashes the root actor, and not the process.
+ * GSY4. While the node stops, the error of an invocation is ignored, because the stop may have caused it.
+ */
+import {
+  type AnyActor,
+  type AnyActorLogic,
+  type AnyActorRef,
+  type AnyActorScope,
+  type AnyEventObject,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  createActor,
+  type ExecutableActionObject,
+  type InspectionEvent,
+  isMachineSnapshot,
+} from "xstate";
+import { propertyOf } from "../../base/mishaps.js";
+import type { Clock } from "../../base/time/clock.js";
+import { userCodeObserver } from "../../base/user-code-observer.js";
+import { type AbortCode, abortPromise } from "./abort.js";
+import { ActorTimers } from "./actor-timers.js";
+import { ChildContexts } from "./child-contexts.js";
+import { ACTION_FAILED, type CrashCause, sendsNoEvent } from "./crash-cause.js";
+import { type AnySnapshot, guardLogicOf, hasActions, OWNER, type SystemOwner } from "./guarded-logic.js";
+import { type Step, STOP, STOP_CHILD } from "./held-step.js";
+import { bindHost } from "./host.js";
+import { lendParent } from "./lent-parent.js";
+import { LoopBounds, type LoopLimits } from "./loop-bounds.js";
+import { isPort } from "./port.js";
+import type { RootStep } from "./root-step.js";
+import { SystemIds } from "./system-ids.js";
+
+export interface SystemOptions extends LoopLimits {
+  readonly machine: AnyStateMachine;
+  readonly input: unknown;
+  readonly systemId?: string | undefined;
+  readonly clock: Clock;
+  /** The node that ready-made actor logic uses. */
+  readonly host: object;
+  /** Where the root actor's `sendParent` goes. */
+  readonly parent?: AnyActorRef | undefined;
+  /** Whether the node is stopping or has ended. */
+  readonly isHostEnding: () => boolean;
+  readonly inspect: ((event: InspectionEvent) => void) | null;
+}
+
+/** The `PlainActor`, which keeps track of the root actor's steps. */
+export interface SystemPort {
+  /** The root actor's present step, or its last one. */
+  readonly step: RootStep;
+  beginStep(event: AnyEventObject): RootStep;
+  causeNow(thrownBy: CrashCause["thrownBy"]): CrashCause;
+  crash(thrown: unknown, cause: CrashCause): void;
+}
+
+type ActionArguments = Parameters<NonNullable<ExecutableActionObject["exec"]>>;
+
+export class GuardedSystem implements SystemOwner {
+  readonly root: AnyActor;
+  readonly timers: ActorTimers;
+  /** Made on demand, as is the next one, because a replica may run tens of thousands of machines. */
+  childContexts: ChildContexts | undefined;
+  #ids: SystemIds | undefined;
+  /** What the signal of an invoked promise says when it aborts. */
+  abortCode: AbortCode = "STATE_EXITED";
+  /** Whether the results of invocations are ignored too (GSY4). */
+  ignoresResults = false;
+  readonly #options: SystemOptions;
+  readonly #port: SystemPort;
+  readonly #bounds: LoopBounds;
+
+  constructor(options: SystemOptions, port: SystemPort) {
+    this.#options = options;
+    this.#port = port;
+    this.#bounds = new LoopBounds(options);
+    this.timers = new ActorTimers(options.clock);
+    this.root = createActor(options.machine, {
+      input: options.input,
+      ...(options.systemId !== undefined && { systemId: options.systemId }),
+      clock: this.timers,
+      inspect: this.#inspect.bind(this),
+    });
+  }
+
+  needIds(): SystemIds {
+    return (this.#ids ??= new SystemIds(this.root.system));
+  }
+
+  /** Stops the root actor for an error that XState has not seen. An inspector would otherwise show an orderly stop. */
+  stopAsFailed(error: unknown): void {
+    const actorRef = this.root;
+    actorRef.stop();
+    const snapshot = { ...(actorRef.getSnapshot() as object), status: "error", output: undefined, error } as const;
+    const event = { type: ACTION_FAILED };
+    this.#options.inspect?.({ type: "@xstate.snapshot", actorRef, snapshot, event, rootId: "" });
+  }
+
+  // Steps
+
+  firstStep(logic: AnyActorLogic, input: unknown, scope: AnyActorScope): AnySnapshot {
+    return this.#bounds.step(logic, 1, () => logic.getInitialSnapshot(scope, input) as AnySnapshot);
+  }
+
+  step(logic: AnyActorLogic, before: AnySnapshot, event: AnyEventObject, scope: AnyActorScope): AnySnapshot {
+    const run: Step = (within) => this.#runStep(logic, before, event, within);
+    if (scope.self === this.root) return this.#port.beginStep(event).take(before as AnyMachineSnapshot, scope, run);
+    const after = run(scope);
+    return this.#isIgnoredEnd(after) ? before : after;
+  }
+
+  #runStep(logic: AnyActorLogic, before: AnySnapshot, event: AnyEventObject, scope: AnyActorScope): AnySnapshot {
+    const actor = scope.self;
+    const isStop = event.type === STOP.type;
+    if (!isStop && !this.#admitsEvent(actor)) return before;
+    if (isStop && before.status === "active") this.#abortPromise(actor);
+    try {
+      return this.#bounds.step(logic, 0, () => logic.transition(before, event, scope) as AnySnapshot);
+    } catch (thrown) {
+      this.#bounds.rest(actor);
+      throw thrown;
+    }
+  }
+
+  /** Counts the event, and returns false once its chain has proved endless (GSY1). */
+  #admitsEvent(actor: AnyActorRef): boolean {
+    const loop = this.#bounds.countEvent(actor);
+    if (loop !== null) this.#port.crash(loop, this.#port.causeNow("other"));
+    return !this.#bounds.isHalted;
+  }
+
+  #abortPromise(actor: AnyActorRef): void {
+    const hasFailed = propertyOf(this.root.getSnapshot(), "status") === "error";
+    abortPromise(actor, hasFailed ? "ACTOR_MOVED" : this.abortCode);
+  }
+
+  /** GSY4 */
+  #isIgnoredEnd(snapshot: AnySnapshot): boolean {
+    if (snapshot.status === "done") return this.ignoresResults && !isMachineSnapshot(snapshot);
+    return snapshot.status === "error" && this.#options.isHostEnding();
+  }
+
+  // Actions
+
+  guardAction(actor: AnyActorRef, action: ExecutableActionObject): ExecutableActionObject {
+    if (action.type === STOP_CHILD) this.#ids?.forget(action.params as AnyActorRef | undefined);
+    if (action.exec === undefined) return action;
+    return { ...action, exec: (info, params) => this.#runAction(actor === this.root, action, info, params) };
+  }
+
+  #runAction(isOfRoot: boolean, { type, exec }: ExecutableActionObject, ...args: ActionArguments): void {
+    let result: unknown;
+    // XState fails on such a send only after the step, but the step has computed it.
+    if (isOfRoot && sendsNoEvent(type, args[1])) this.#port.step.blame("step");
+    try {
+      result = exec?.(...args);
+    } catch (thrown) {
+      if (isOfRoot) this.#port.step.blame(type.startsWith("xstate.") ? "other" : "action");
+      throw thrown;
+    }
+    if (typeof propertyOf(result, "then") !== "function") return;
+    const cause = { ...this.#port.causeNow(isOfRoot ? "action" : "other"), isLate: true };
+    const work = Promise.resolve(result).catch((error: unknown) => this.#port.crash(error, cause)); // GSY3
+    userCodeObserver.getStore()?.started(work);
+  }
+
+  // XState's inspection events, which are the only news of new actors and of microsteps
+
+  #inspect(event: InspectionEvent): void {
+    if (isPort(event.actorRef)) return;
+    const { step } = this.#port;
+    if (event.type === "@xstate.actor") this.#adopt(event.actorRef as AnyActor);
+    if (event.type === "@xstate.microstep" && event.actorRef === this.root) step.noteMicrostep(event["_transitions"]);
+    const loop = this.#bounds.observe(event);
+    if (loop === null) return this.#options.inspect?.(event);
+    // Only a throw ends the loop (GSY1). XState catches it if it is in a new child, so a held step is told as well.
+    step.held?.reject(loop);
+    throw loop;
+  }
+
+  /** XState announces each actor before its first step. The root comes first, while the constructor still runs. */
+  #adopt(actor: AnyActor): void {
+    if (OWNER in actor.system) this.#adoptChild(actor);
+    else this.#adoptSystem(actor.system);
+    guardLogicOf(actor, this.#options.clock);
+  }
+
+  #adoptSystem(system: AnyActor["system"]): void {
+    const { host, machine, parent } = this.#options;
+    Reflect.set(system, OWNER, this);
+    bindHost(system, host);
+    if (parent !== undefined) lendParent(system, machine, parent);
+    this.timers.noteEventsOf(system.scheduler);
+  }
+
+  #adoptChild(child: AnyActor): void {
+    this.childContexts ??= new ChildContexts(child.system);
+    this.childContexts.add(child);
+    this.#port.step.held?.created(child);
+    if (hasActions(child.logic)) child.subscribe({ error: () => stopChildren(child) });
+  }
+}
+
+/** GSY2 */
+export function stopChildren(actor: AnyActor): void {
+  const { children = {} } = actor.getSnapshot() as Partial<AnyMachineSnapshot>;
+  for (const child of Object.values<AnyActorRef | undefined>(children)) {
+    // `stop()` is only for root actors.
+    if (child !== undefined && propertyOf(child.getSnapshot(), "status") === "active") child.send(STOP);
+  }
+}

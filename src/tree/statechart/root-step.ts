@@ -1,0 +1,53 @@
+/** What is known about one step of a `PlainActor`'s root actor. XState tells it piece by piece, through several callbacks. */
+import type { AnyActorScope, AnyEventObject, AnyMachineSnapshot, AnyTransitionDefinition } from "xstate";
+import type { CrashCause } from "./crash-cause.js";
+import { hasEffect } from "./has-effect.js";
+import type { HeldStep, Step } from "./held-step.js";
+import type { Sender } from "./step-marks.js";
+
+export class RootStep {
+  readonly event: AnyEventObject;
+  sender: Sender | null;
+  /** Null for a step that cannot be rejected. */
+  held: HeldStep | null;
+  /** Whether a transition has taken the event. Null until the first microstep. */
+  isHandled: boolean | null = null;
+  /** Which code has failed, for the crash report. XState itself reports only what was thrown. */
+  thrownBy: CrashCause["thrownBy"] | null = null;
+
+  constructor(event: AnyEventObject, sender: Sender | null, held: HeldStep | null) {
+    this.event = event;
+    this.sender = sender;
+    this.held = held;
+  }
+
+  /** For the event of a timer or an actor. No caller waits for it, so it counts as handled. */
+  static own(event: AnyEventObject): RootStep {
+    const step = new RootStep(event, null, null);
+    step.isHandled = true;
+    return step;
+  }
+
+  /** Returns the next snapshot, or `before` if the step is rejected. */
+  take(before: AnyMachineSnapshot, scope: AnyActorScope, run: Step): ReturnType<Step> {
+    try {
+      const after = this.held === null ? run(scope) : this.held.take(before, scope, run);
+      // XState gives this status for the error of a child that no transition takes.
+      if (after.status === "error") this.blame("actor");
+      return after;
+    } catch (thrown) {
+      this.blame("step");
+      throw thrown;
+    }
+  }
+
+  /** Only the first microstep is for the event itself. */
+  noteMicrostep(transitions: readonly AnyTransitionDefinition[]): void {
+    this.isHandled ??= transitions.some(hasEffect);
+  }
+
+  /** An action's error also leaves its step, so the first label counts. */
+  blame(thrownBy: CrashCause["thrownBy"]): void {
+    this.thrownBy ??= thrownBy;
+  }
+}
