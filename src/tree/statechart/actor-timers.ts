@@ -3,6 +3,7 @@
  * A timer is _overdue_ if its time has come, but it has yielded to the event loop.
  */
 import type { AnyActor } from "xstate";
+import { type Linked, LinkedList } from "../../../machines/state/linked-list.js";
 import { runDetached } from "../../base/async-context.js";
 import { LinkedSet } from "../../base/linked-map.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
@@ -17,19 +18,17 @@ export interface PendingTimer {
   readonly dueAtMs: number;
 }
 
-/** An item of a linked list, which takes less memory than a set. */
-interface TimerEntry extends PendingTimer {
+interface TimerEntry extends PendingTimer, Linked<TimerEntry> {
   /** Null once it has fired or was cleared. */
   timer: Timer | null;
-  older: TimerEntry | null;
-  newer: TimerEntry | null;
 }
 
 export class ActorTimers {
   /** The type of the event that XState is scheduling. */
   #scheduling = "";
   readonly #clock: Clock;
-  #newest: TimerEntry | null = null;
+  /** A list takes less memory than a set. */
+  readonly #entries = new LinkedList<TimerEntry>();
   /** Oldest first. Never empty. */
   #overdue: LinkedSet<() => void> | null = null;
   #isClosed = false;
@@ -50,20 +49,16 @@ export class ActorTimers {
 
   /** Earliest first. */
   get pending(): PendingTimer[] {
-    const timers: PendingTimer[] = [];
-    for (let entry = this.#newest; entry !== null; entry = entry.older) {
-      timers.push({ event: entry.event, dueAtMs: entry.dueAtMs });
-    }
-    return timers.toReversed().toSorted((one, other) => one.dueAtMs - other.dueAtMs);
+    const timers = this.#entries.toArray().map(({ event, dueAtMs }) => ({ event, dueAtMs }));
+    return timers.toSorted((one, other) => one.dueAtMs - other.dueAtMs);
   }
 
   setTimeout(callback: () => void, givenMs: number): TimerEntry {
     const delayMs = givenMs > 0 ? Math.min(Math.ceil(givenMs), Number.MAX_SAFE_INTEGER / 2) : 0;
     const dueAtMs = Math.floor(this.#clock.wallNow() + delayMs);
-    const entry: TimerEntry = { event: this.#scheduling, dueAtMs, timer: null, older: this.#newest, newer: null };
+    const entry: TimerEntry = { event: this.#scheduling, dueAtMs, timer: null, previous: null, next: null };
     entry.timer = setDelay(this.#clock, this.#fireInTurn.bind(this, entry, callback), delayMs);
-    if (entry.older !== null) entry.older.newer = entry;
-    this.#newest = entry;
+    this.#entries.add(entry);
     if (this.#isClosed) this.clearTimeout(entry);
     return entry;
   }
@@ -82,7 +77,7 @@ export class ActorTimers {
   /** Clears all timers, and any later one. */
   close(): void {
     this.#isClosed = true;
-    while (this.#newest !== null) this.clearTimeout(this.#newest);
+    while (this.#entries.last !== null) this.clearTimeout(this.#entries.last);
   }
 
   /** Thousands of machines may have a timer for the same moment. */
@@ -110,12 +105,7 @@ export class ActorTimers {
   }
 
   #unlink(entry: TimerEntry): void {
-    const { older, newer } = entry;
-    if (older !== null) older.newer = newer;
-    if (newer === null) this.#newest = older;
-    else newer.older = older;
+    this.#entries.delete(entry);
     entry.timer = null;
-    entry.older = null;
-    entry.newer = null;
   }
 }

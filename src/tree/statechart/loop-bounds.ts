@@ -26,9 +26,8 @@ export class LoopBounds {
   /** A chain of events was too long. The actors may then process only their stop. */
   isHalted = false;
   readonly #limits: LoopLimits;
-  /** The actors that are processing an event. Most systems have one at a time, and need no set. */
-  #busy: unknown = null;
-  #alsoBusy: Set<unknown> | null = null;
+  /** The actor whose event has begun the present chain. The others process their events within its own. */
+  #first: unknown = null;
   #chainedEvents = 0;
   /** Of the innermost step: an action may make another actor take a step. */
   #step: { microsteps: number; readonly limit: number } | null = null;
@@ -41,8 +40,7 @@ export class LoopBounds {
   countEvent(actor: AnyActorRef): EndlessLoopError | null {
     const { maxChainedEvents } = this.#limits;
     if (this.isHalted) return null;
-    this.#busy ??= actor;
-    if (this.#busy !== actor) (this.#alsoBusy ??= new Set()).add(actor);
+    this.#first ??= actor;
     if (++this.#chainedEvents <= maxChainedEvents) return null;
     this.isHalted = true;
     const advice = "look for a cycle of sendTo, or raise machineOptions.maxChainedEvents";
@@ -64,7 +62,7 @@ export class LoopBounds {
   /** Call this with each inspection event. Returns an error if the current step has taken too many microsteps. */
   observe({ type, actorRef }: InspectionEvent): EndlessLoopError | null {
     if (type === "@xstate.snapshot") this.rest(actorRef);
-    else if (type === "@xstate.event" && this.#busy === null && this.#alsoBusy === null) this.#chainedEvents = 0;
+    else if (type === "@xstate.event" && this.#first === null) this.#chainedEvents = 0;
     if (type !== "@xstate.microstep" || this.#step === null || ++this.#step.microsteps <= this.#step.limit) return null;
     const advice = "look for a cycle of always transitions or raised events";
     return new EndlessLoopError(`one step took more than ${this.#step.limit} microsteps; ${advice}`);
@@ -72,7 +70,6 @@ export class LoopBounds {
 
   /** The actor has processed its event. Call this if its step throws, because XState then publishes no snapshot. */
   rest(actor: unknown): void {
-    if (this.#busy === actor) this.#busy = null;
-    if (this.#alsoBusy?.delete(actor) === true && this.#alsoBusy.size === 0) this.#alsoBusy = null;
+    if (this.#first === actor) this.#first = null;
   }
 }
