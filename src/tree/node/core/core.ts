@@ -29,6 +29,7 @@ import { KeepingLogger, type KeptEvent } from "./last-events.js";
 import type { ReplicaContext } from "./replica-context.js";
 import type { LocalSessions } from "./local-sessions.js";
 import type { HostedMachine } from "./hosted-machine.js";
+import type { NodeService } from "./node-service.js";
 
 const NOTHING_DROPPED: ReadonlyMap<string, number> = new Map();
 
@@ -105,6 +106,8 @@ export class NodeCore {
   onReady: ((id: string) => void) | null = null;
   /** Null unless the node runs a user's machine. */
   machine: HostedMachine | null = null;
+  /** By member, because a waiting call may be a service, and thousands of those must not slow each notice. */
+  services: Map<string, Set<NodeService>> | null = null;
   /** Null unless the node's machine lists children. */
   listing: ChildListing | null = null;
   /** Null unless the node is the member of a replica. */

@@ -1,14 +1,20 @@
 /** A user's machine as its node knows it. Closures and table entries in its place would cost each child several kilobytes. */
 import type { HandlerContext } from "../options/commands.js";
+import type { NodeService } from "./node-service.js";
 
-/** All but `receive` and `deliverDocuments` are members of `NodeService`. */
-export interface HostedMachine {
+export interface HostedMachine extends NodeService {
+  /** Its state travels with the reports that its steps cause anyway. */
+  readonly stateText: string;
+  /** How often it has crashed in a node that then recovered. */
+  readonly restarts: number;
+  /** It has started, and its first `reported` has not been computed yet. */
+  readonly isStateDue: boolean;
+  /** The node has a document that the machine has yet to get. */
+  readonly hasDueDocuments: boolean;
+  /** An encoded `MachineResult`; null until it has finished. */
+  readonly result: Uint8Array | null;
   /** Handles a call that brings events. */
   receive(input: unknown, call: HandlerContext): unknown;
   /** Gives the machine the documents that have yielded, so that no call overtakes them. */
   deliverDocuments(): void;
-  drain(): Promise<void>;
-  endingCalls(): void;
-  failing(): void;
-  callFailed(): void;
 }

@@ -184,7 +184,7 @@ export class Outbox {
     const problem = eventProblem(given);
     if (problem !== null) throw new TypeError(problem);
     const untilMs = core.now() + core.options.commandTimeoutMs;
-    const restarts = this.#runtime.reporter.machine?.restarts ?? 0;
+    const restarts = core.machine?.restarts ?? 0;
     const { event, bytes } = measuredCopyOf(given, core);
     const actor = name && fittingClaim(name, core.maxBodyBytes() / 2 - bytes);
     return { event, bytes, untilMs, isForParent, restarts, addressee, actor };
