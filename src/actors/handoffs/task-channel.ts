@@ -8,7 +8,8 @@ import type {
 } from "../../../machines/tasks/requests.js";
 import { RequestRefusedError, TaskFailedError } from "../../base/errors.js";
 import type { Endpoint } from "../../tree/node/node.js";
-import { instrumentsOf, type Measured } from "../../tree/node/options/instruments.js";
+import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
+import type { Measured } from "../../tree/node/options/instruments.js";
 import type { HeldTasks } from "../../tasks/creator/held-tasks.js";
 import { fitsTask } from "../../tasks/task-options.js";
 import { unpackValue } from "../../tasks/client/task-values.js";

@@ -10,7 +10,6 @@ import { attachDirectories } from "../directory/attach-directories.js";
 import { liveAnswers } from "../directory/live-protocol.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import type { Endpoint } from "../../tree/node/node.js";
-import { socketOwners } from "../../tree/node/server-closer.js";
 import { warnOfUnlistedRoutes } from "../../tree/statechart/routes-option.js";
 import { answerItems } from "./answer-send.js";
 import type { LiveActors, LiveActorsOf, LiveEnd, LiveHandle, LiveView } from "./api.js";
@@ -103,7 +102,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     this.calls = new LiveCalls(this.client, this.#actors);
     this.watches = new LiveWatches(this.client, this.#actors, this.#registrar);
     attachDirectories(node);
-    socketOwners.add(this.core);
+    this.core.closesOwnSockets = true;
     const read = (question: unknown): unknown =>
       readLocal(this.core, this.#actors, this.rooms?.presence ?? null, question as ReadQuestion | null);
     liveAnswers.set(this.core, {

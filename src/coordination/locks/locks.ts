@@ -8,7 +8,7 @@ import type {
 } from "../../../machines/locks/requests.js";
 import { WaitTimeoutError } from "../../base/errors.js";
 import type { Activity } from "../../tree/node/options/activity.js";
-import { instrumentsOf } from "../../tree/node/options/instruments.js";
+import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
 import { delay, known, positiveInteger } from "../../base/option-checks.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";

@@ -3,7 +3,6 @@ import type { CountQuestion, KindTally } from "../../actors/live/messages.js";
 import { abandonedHandlersOf } from "../../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { liveAnswers } from "../../actors/directory/live-protocol.js";
-import { concurrencyOf } from "../../tree/node/handlers/concurrency.js";
 import type { Node } from "../../tree/node/node.js";
 import { PoolRuntime } from "../../tree/node/pool-runtime.js";
 import { NodeRuntime } from "../../tree/node/runtime.js";
@@ -48,7 +47,7 @@ function* ofNode(node: Node): Iterable<Reading> {
   yield ["nodes.troubled", ownTroubles];
   yield ["handlers.running", status.running];
   yield ["handlers.queued", status.queued + inPool];
-  if (core !== undefined) yield ["handlers.limit", concurrencyOf(core)];
+  if (core !== undefined) yield ["handlers.limit", core.concurrency];
   // A candidate for the root has no epoch until it leads.
   if (status.path.includes(".") || status.epoch === "") return;
   yield ["root.nodes", status.nodes];

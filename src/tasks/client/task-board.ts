@@ -3,7 +3,8 @@ import type { RequestOf, TaskAnswer, TaskNotice, TaskRequest } from "../../../ma
 import { RequestRefusedError } from "../../base/errors.js";
 import { codeOf, surface } from "../../base/mishaps.js";
 import type { Endpoint } from "../../tree/node/node.js";
-import { type Instruments, instrumentsOf } from "../../tree/node/options/instruments.js";
+import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
+import type { Instruments } from "../../tree/node/options/instruments.js";
 import type { Clock } from "../../base/time/clock.js";
 import { type HostWaitOptions, type ServiceClient, waitOf } from "../../coordination/client/client.js";
 import { type AnswerTo, BoardLine, TASKS } from "./board-line.js";

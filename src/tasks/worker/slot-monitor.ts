@@ -12,12 +12,7 @@ import type { WorkerWish } from "../../../machines/tasks/requests.js";
 import { functionsAwaiting } from "../../base/async/async-stack.js";
 import type { Timer } from "../../base/time/clock.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import {
-  describeHeldSlots,
-  type HeldSlots,
-  listHeldSlots,
-  remedyForHeldSlots,
-} from "../../tree/node/core/held-slots.js";
+import { describeHeldSlots, type HeldSlots, remedyForHeldSlots } from "../../tree/node/core/held-slots.js";
 import { type BusyWorker, typesWithoutSlot } from "./busy-slots.js";
 import type { Claim } from "./claimed-task.js";
 import type { Crew } from "./task-crew.js";
@@ -186,7 +181,9 @@ export class SlotMonitor {
   #report(held: HeldSlots): void {
     const core = coreOf(this.#crew.board.node);
     if (core === undefined) return;
-    this.#unlist = listHeldSlots(core, held);
+    core.heldSlots ??= new Set();
+    core.heldSlots.add(held);
+    this.#unlist = () => core.heldSlots?.delete(held);
     if (held.awaited.every((type) => this.#loggedTypes.has(type))) return;
     for (const type of held.awaited) this.#loggedTypes.add(type);
     this.#hasWarned = true;

@@ -104,7 +104,6 @@ export function createClient(options: ClientOptions): Client {
     [Symbol.asyncDispose]: () => node.stop(),
   };
   registerEndpoint(client, runtime.core);
-  resolved.telemetry?.lendTo(client);
   return client;
 }
 

@@ -17,12 +17,6 @@ const IDLE_CHECK_MS = 100;
 /** Time for the last responses, once the application has ended. */
 const FLUSH_MS = 1_000;
 
-/** The cores of nodes whose live actors close their own sockets during the stop, which must not wait for those. */
-export const socketOwners = new WeakSet<object>();
-
-/** The cores of nodes that a parent has told to stop without supervising them. No supervisor waits for their process. */
-export const dismissedNodes = new WeakSet<object>();
-
 export class ServerCloser {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();

@@ -10,7 +10,7 @@ import { realClock } from "../../base/time/real-clock.js";
 import { coreOf } from "./core/endpoint-core.js";
 import { tolerateInterruptedWaits } from "./interrupted-waits.js";
 import type { Node, StopOptions } from "./node.js";
-import { dismissedNodes, type HttpServer, ServerCloser, socketOwners } from "./server-closer.js";
+import { type HttpServer, ServerCloser } from "./server-closer.js";
 
 /** Such as SIGTERM; a type of our own, since `NodeJS.Signals` is there only with `@types/node`. */
 export type SignalName = `SIG${string}`;
@@ -96,9 +96,8 @@ export function stopOnSignals(
   const finish = async (): Promise<void> => {
     deferred = signals.filter((signal) => process.listenerCount(signal) === 1);
     if (isUndone || closer === undefined) return off();
-    const core = coreOf(nodeOf(node));
     // A deploy signals the old process soon after the handover, so listen until the requests are answered.
-    if (core !== undefined && dismissedNodes.has(core)) await closer.destroy(beforeTimeoutMs);
+    if (coreOf(nodeOf(node))?.isDismissed === true) await closer.destroy(beforeTimeoutMs);
     else void closer.destroy();
     off();
   };
@@ -128,8 +127,7 @@ function nodeOf(target: object): object {
 }
 
 async function prepareStop(target: object, closer: ServerCloser | undefined, before: () => unknown): Promise<void> {
-  const core = coreOf(nodeOf(target));
-  const closed = core !== undefined && socketOwners.has(core) ? closer?.closeRequests() : closer?.close();
+  const closed = coreOf(nodeOf(target))?.closesOwnSockets === true ? closer?.closeRequests() : closer?.close();
   try {
     await before();
   } finally {

@@ -12,7 +12,7 @@ import type { Run } from "../../../machines/workflows/run.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { unlessAborted } from "../../base/async/abort.js";
 import { codeOf } from "../../base/mishaps.js";
-import { instrumentsOf } from "../../tree/node/options/instruments.js";
+import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
 import { record } from "../../base/option-checks.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import { toStoredError } from "../../tree/protocol/stored-error.js";

@@ -6,7 +6,7 @@
  */
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { Endpoint } from "../../tree/node/node.js";
-import { instrumentsOf } from "../../tree/node/options/instruments.js";
+import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
 import type { Clock } from "../../base/time/clock.js";
 import { intervalNow } from "../../base/time/manual-clock.js";
 import { wallMs } from "../execution/waiting.js";

@@ -25,6 +25,7 @@ import type { Logger, ResolvedNodeOptions } from "../options/options.js";
 import type { ChildListing } from "./child-listing.js";
 import type { DeniedCallers } from "./denied-callers.js";
 import { NodeEmitter } from "./events.js";
+import type { HeldSlots } from "./held-slots.js";
 import { KeepingLogger, type KeptEvent } from "./last-events.js";
 import type { ReplicaContext } from "./replica-context.js";
 import type { LocalSessions } from "./local-sessions.js";
@@ -140,6 +141,15 @@ export class NodeCore {
   rejectionLogLimit: RateLimit | null = null;
   /** For each aborted handler that still runs, what the node's end calls. Null until there is one. */
   abortedHandlers: Set<() => void> | null = null;
+  /** Oldest first. Null until there is one. */
+  heldSlots: Set<HeldSlots> | null = null;
+  /** Its live actors close their own sockets during the stop, which must not wait for those. */
+  closesOwnSockets = false;
+  /** A parent has told it to stop without supervising it. No supervisor waits for its process. */
+  isDismissed = false;
+  hasWarnedOfAdmission = false;
+  /** The limits that its queues have found for their handlers. */
+  #limits: readonly { readonly lowest: number }[] | null = null;
   #ownCalls: OwnCalls | null = null;
   #dropped: Map<string, number> | null = null;
   #logged: Set<string> | null = null;
@@ -209,6 +219,15 @@ export class NodeCore {
     const { repeats } = defaultLogOf(this.options);
     if (repeats === null || repeats.admit("user.failed", safeLine(`${where}: ${textOf(thrown)}`)))
       surface(thrown, where);
+  }
+
+  addLimit(limit: { readonly lowest: number }): void {
+    this.#limits = [...(this.#limits ?? []), limit];
+  }
+
+  /** The option `concurrency`, or the lowest limit that the node has found, for all handlers or for one operation. */
+  get concurrency(): number {
+    return Math.min(this.options.concurrency, ...(this.#limits ?? []).map(({ lowest }) => lowest));
   }
 
   /** Those that the node's user makes now. */

@@ -1,5 +1,4 @@
 /** The workers of a node whose handlers hold all slots while they wait for tasks that need one. `doctor` reads them. */
-import type { NodeCore } from "./core.js";
 
 export interface HeldSlots {
   readonly slots: number;
@@ -7,21 +6,6 @@ export interface HeldSlots {
   readonly holders: readonly string[];
   /** The types of the awaited tasks that get no slot. */
   readonly awaited: readonly string[];
-}
-
-const listed = new WeakMap<NodeCore, Set<HeldSlots>>();
-
-/** Lists the finding until the returned function is called. */
-export function listHeldSlots(core: NodeCore, held: HeldSlots): () => void {
-  const all = listed.get(core) ?? new Set();
-  listed.set(core, all.add(held));
-  return () => void all.delete(held);
-}
-
-/** Returns the node's oldest finding. */
-export function heldSlotsOf(core: NodeCore): HeldSlots | undefined {
-  const [oldest] = listed.get(core) ?? [];
-  return oldest;
 }
 
 export function describeHeldSlots(path: string, { slots, holders, awaited }: HeldSlots): string {

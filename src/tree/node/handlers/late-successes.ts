@@ -18,14 +18,6 @@ const LEFT_SHARE_MIN = 0.8;
 /** How long a handler that was too slow decides the advice, in timeouts. */
 const ADVICE_TIMEOUTS = 3;
 
-const byCore = new WeakMap<NodeCore, LateSuccesses[]>();
-
-/** Returns the node's `concurrency`, or the lowest limit that late successes have set. */
-export function lowestSlotLimit(core: NodeCore): number {
-  for (const each of byCore.get(core) ?? []) each.expire(core.now());
-  return Math.min(core.options.concurrency, ...(byCore.get(core) ?? []).map(({ slots }) => slots));
-}
-
 export class LateSuccesses {
   /**
    * How long the latest event-loop iteration with a success went on after it. An answer leaves only when its iteration
@@ -40,12 +32,17 @@ export class LateSuccesses {
 
   constructor(core: NodeCore) {
     this.#core = core;
-    byCore.set(core, [...(byCore.get(core) ?? []), this]);
+    core.addLimit(this);
   }
 
   get slots(): number {
     const { concurrency, isConcurrencySet } = this.#core.options;
     return isConcurrencySet ? concurrency : Math.min(concurrency, this.#limit.slots);
+  }
+
+  get lowest(): number {
+    this.expire(this.#core.now());
+    return this.slots;
   }
 
   count(startedAtMs: number, change: 1 | -1): void {

@@ -17,13 +17,6 @@ export interface OperationLimitsPort {
   lost(name: string): void;
 }
 
-const byCore = new WeakMap<NodeCore, OperationLimits[]>();
-
-/** Returns the lowest limit that the node has found for one of its operations, or Infinity. */
-export function lowestOperationLimit(core: NodeCore): number {
-  return Math.min(...(byCore.get(core) ?? []).map((limits) => limits.lowest));
-}
-
 export class OperationLimits {
   readonly #core: NodeCore;
   readonly #port: OperationLimitsPort;
@@ -35,7 +28,7 @@ export class OperationLimits {
   constructor(core: NodeCore, port: OperationLimitsPort) {
     this.#core = core;
     this.#port = port;
-    byCore.set(core, [...(byCore.get(core) ?? []), this]);
+    core.addLimit(this);
   }
 
   get isAnyInForce(): boolean {

@@ -60,12 +60,10 @@ function guarded(action: BuiltIn): BuiltIn {
   };
 }
 
-const warned = new WeakSet<NodeCore>();
-
 /** A rule that only forbids a few named calls also admits actions, which its author may not have meant. */
 function warnOfAdmission(core: NodeCore, caller: string): void {
-  if (warned.has(core)) return;
-  warned.add(core);
+  if (core.hasWarnedOfAdmission) return;
+  core.hasWarnedOfAdmission = true;
   core.log.warn(
     { event: "operator.admitted", path: core.path, caller },
     `the option authorize of ${core.path} lets ${caller} act on it, which is neither an ancestor nor a client; if that is not intended, deny it the names that begin with "ft.node."`,
