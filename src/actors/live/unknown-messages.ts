@@ -6,8 +6,7 @@ import { propertyOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/events/unknown-events.js";
 import { isMachine } from "../../tree/statechart/describe.js";
-import { hostOf } from "../../tree/statechart/host.js";
-import { actorNameOf } from "../../tree/statechart/sender-claims.js";
+import { surroundingsOf } from "../../tree/statechart/host.js";
 import type { DeclaredKind } from "../kind/declared-kinds.js";
 
 /** `args` are those of the sending action. `kind` is undefined if this process does not declare it. */
@@ -16,11 +15,9 @@ export function logIfUnknownTo(kind: DeclaredKind | undefined, event: unknown, a
   if (!isMachine(kind?.machine) || propertyOf(kind.settings, "events") !== undefined) return;
   const type = propertyOf(event, "type");
   if (typeof type !== "string" || !isUnknownEvent(kind.machine, type)) return;
-  const system = propertyOf(args, "system") as object;
-  const host = hostOf(system);
-  const core = host && coreOf(host);
+  const { node, actor } = surroundingsOf(propertyOf(args, "system") as object);
+  const core = node && coreOf(node);
   if (core === undefined) return;
-  const [senderKind] = actorNameOf(system)?.split("/", 1) ?? [];
-  const from = senderKind === undefined ? core.path : `the kind ${senderKind}`;
+  const from = actor === undefined ? core.path : `the kind ${actor.kind}`;
   logUnknownEvent(core, kind.machine, { type, from, to: `the kind ${kind.name}` });
 }

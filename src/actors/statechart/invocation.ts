@@ -11,7 +11,7 @@ import {
   type Snapshot,
 } from "xstate";
 import { type AbortCode, type AbortedPromise, abortPromise, withAbortReason } from "../../tree/statechart/abort.js";
-import { bindHost } from "../../tree/statechart/host.js";
+import { surround } from "../../tree/statechart/host.js";
 import type { ListingSystem } from "../../tree/statechart/system-ids.js";
 
 /** What is needed to start an invocation, as often as necessary. */
@@ -74,7 +74,7 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     get: (id: string): unknown => options.system().get(id),
     getAll: () => (options.system() as ListingSystem).getAll?.(),
   });
-  if (options.node !== undefined) bindHost(parent.system, options.node);
+  surround(parent.system, { node: options.node });
   const actor: AnyActorRef = createActor(withAbortReason(spec.logic), {
     id: spec.id,
     parent,

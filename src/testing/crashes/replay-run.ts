@@ -21,7 +21,7 @@ import { messageOfAction } from "../../actors/statechart/durable-logic.js";
 import { atStepTime } from "../../base/user-context.js";
 import type { CrashReport } from "../../tree/crash/crash-report.js";
 import { sendsNoEvent } from "../../tree/statechart/crash-cause.js";
-import { bindGate, bindHost } from "../../tree/statechart/host.js";
+import { surround } from "../../tree/statechart/host.js";
 import { lendParent, NO_PARENT } from "../../tree/statechart/lent-parent.js";
 import { LoopBounds } from "../../tree/statechart/loop-bounds.js";
 import { portOf } from "../../tree/statechart/port.js";
@@ -111,8 +111,7 @@ export class ReplayRun {
     const self: AnyActor = createActor(logic, { inspect: (event) => this.#observe(event) });
     const { system } = self;
     if (runsAs !== "root") lendParent(system, this.#machine, runsAs === "actor" ? NO_PARENT : portOf("parent", ignore));
-    bindHost(system, {});
-    bindGate(system, { pass: (_, to, event) => checkMessage({ ...addressOf(to), event }) });
+    surround(system, { node: {}, gate: { pass: (_, to, event) => checkMessage({ ...addressOf(to), event }) } });
     self.getSnapshot = (): unknown => this.snapshot;
     const getNew = system.get.bind(system);
     system.get = (systemId): AnyActorRef | undefined => {

@@ -30,7 +30,7 @@ import { ChildContexts } from "./child-contexts.js";
 import { ACTION_FAILED, type CrashCause, sendsNoEvent } from "./crash-cause.js";
 import { type AnySnapshot, guardLogicOf, hasActions, OWNER, type SystemOwner } from "./guarded-logic.js";
 import { type Step, STOP, STOP_CHILD } from "./held-step.js";
-import { bindHost } from "./host.js";
+import { surround } from "./host.js";
 import { lendParent } from "./lent-parent.js";
 import { LoopBounds, type LoopLimits } from "./loop-bounds.js";
 import { isPort } from "./port.js";
@@ -194,7 +194,7 @@ export class GuardedSystem implements SystemOwner {
   #adoptSystem(system: AnyActor["system"]): void {
     const { host, machine, parent } = this.#options;
     Reflect.set(system, OWNER, this);
-    bindHost(system, host);
+    surround(system, { node: host });
     if (parent !== undefined) lendParent(system, machine, parent);
     this.timers.noteEventsOf(system.scheduler);
   }

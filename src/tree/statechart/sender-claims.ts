@@ -5,33 +5,18 @@
  * Any caller can write a claim. So it is only shown to operators, and no decision may depend on it.
  */
 import { isPath, pathBelow } from "../protocol/path.js";
+import { surroundingsOf } from "./host.js";
 import { type Sender, senderOf } from "./step-marks.js";
 
-interface NamedActor {
-  readonly kind: string;
-  readonly id: string;
-}
-
-/** The key under which an actor system has its actor. An entry in a weak map would cost each idle actor more. */
-const ACTOR = Symbol("actor");
 /** A kind's name, a slash and an id. */
 const ACTOR_NAME = /^[A-Za-z][\w-]{0,31}\/./s;
 const ACTOR_NAME_LENGTH_MAX = 32 + 1 + 1_024;
 const FIELD_BYTES = 16;
 const ESCAPED_IN_JSON = /["\\\p{Cc}]/u;
 
-interface ActorSystem {
-  [ACTOR]?: NamedActor;
-}
-
-/** Call this with the system of a live or durable actor before it starts. */
-export function bindActor(system: object, actor: NamedActor): void {
-  (system as ActorSystem)[ACTOR] = actor;
-}
-
 /** Returns undefined for a system that is no live or durable actor's. */
 export function actorNameOf(system: object): string | undefined {
-  const actor = (system as ActorSystem)[ACTOR];
+  const { actor } = surroundingsOf(system);
   return actor && `${actor.kind}/${actor.id}`;
 }
 

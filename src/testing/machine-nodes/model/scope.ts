@@ -6,10 +6,9 @@
  */
 import { type AnyActor, type AnyActorScope, type AnyEventObject, toObserver } from "xstate";
 import { nodeChildren } from "../../../tree/node/machine/node-children.js";
-import { machineHostsOfSystems } from "../../../tree/node/machine/events/sending.js";
 import type { Node } from "../../../tree/node/node.js";
 import { parentPath } from "../../../tree/protocol/path.js";
-import { bindHost } from "../../../tree/statechart/host.js";
+import { surround } from "../../../tree/statechart/host.js";
 import { STAYS_IN_TREE } from "../../../tree/statechart/logic.js";
 import { isPort, portOf } from "../../../tree/statechart/port.js";
 import type { MachineTestSettings } from "../options.js";
@@ -80,10 +79,12 @@ export class Scope {
         throw new ModelGap(`${path} uses system.get`);
       },
     };
-    bindHost(system, nodeAt(draft, draft.at(path).plan.actor === undefined ? path : root));
-    machineHostsOfSystems.set(system, {
-      probe: { sentToActor: (to, event, create) => calls.postToActor(path, to, event, create) },
-      post: (to, event) => calls.postToNode(path, to, event),
+    surround(system, {
+      node: nodeAt(draft, draft.at(path).plan.actor === undefined ? path : root),
+      machineHost: {
+        probe: { sentToActor: (to, event, create) => calls.postToActor(path, to, event, create) },
+        post: (to, event) => calls.postToNode(path, to, event),
+      },
     });
     return system;
   }
