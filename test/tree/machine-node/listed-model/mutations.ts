@@ -14,12 +14,12 @@ export const LISTED_MUTATIONS: readonly Mutation[] = [
     file: LISTED_CHILDREN,
     find: "due.flatMap((child) => this.#declare(child));",
     replace: `due.slice(0, 50).flatMap((child) => this.#declare(child));
-    if (due.length > 50) this.#port.schedule();`,
+    if (due.length > 50) this.#schedule();`,
   }),
   known("null-is-empty", "an unknown list stops the children", {
-    file: LISTED_CHILDREN,
-    find: "result: resultOf(),",
-    replace: "result: resultOf() ?? [],",
+    file: "src/tree/node/machine/listed/list-results.ts",
+    find: 'return "unknown";',
+    replace: "return [];",
   }),
   known("params-unread", "URLSearchParams are equal whatever they hold", {
     file: "src/tree/node/machine/listed/equal-args.ts",

@@ -138,7 +138,7 @@ export class Outbox {
   post(target: string | null, event: AnyEventObject, actor?: string): void {
     try {
       const path = target === null ? this.#parentPath : this.#pathOf(target);
-      const addressee = this.#projections?.addresseeOf(this.#childTowards(path));
+      const addressee = this.#projections?.calls?.addresseeOf(this.#childTowards(path));
       this.#enqueue(path, this.#toQueued(event, { isForParent: target === null, addressee, actor }));
       if (path === target) this.#warnIfAmbiguous(path);
     } catch (error) {
@@ -169,7 +169,7 @@ export class Outbox {
     const { path } = this.#core;
     if (this.#hasWarnedOfRootName || target.startsWith(`${path}.`)) return;
     const id = rootOf(path);
-    if (this.#runtime.children.get(id) === undefined && this.#projections?.addresseeOf(id) === undefined) return;
+    if (this.#runtime.children.get(id) === undefined && this.#projections?.calls?.addresseeOf(id) === undefined) return;
     this.#hasWarnedOfRootName = true;
     const message = `sendToNode takes ${target} as a full path, although a child has the id ${id}; to reach that child, write ${path}.${target}`;
     this.#core.log.warn({ event: "machine.ambiguousTarget", path, target }, message);
@@ -202,7 +202,7 @@ export class Outbox {
   /** MOB8 */
   readonly #addressEvents = (): void => {
     for (const queue of this.#unaddressed)
-      queue.address(this.#projections?.addresseeOf(this.#childTowards(queue.path)));
+      queue.address(this.#projections?.calls?.addresseeOf(this.#childTowards(queue.path)));
     this.#unaddressed.clear();
   };
 
@@ -235,7 +235,7 @@ export class Outbox {
     if (queue.size === 0) return this.#remove(queue);
     const id = this.#childTowards(queue.path);
     const listed = this.#projections?.calls;
-    if (queue.addressee === undefined) queue.address(this.#projections?.addresseeOf(id));
+    if (queue.addressee === undefined) queue.address(listed?.addresseeOf(id));
     if (queue.addressee?.phase === "next") return this.#awaitStart(queue, queue.addressee);
     if (listed?.mayBeListed(id) === true) return this.#awaitStart(queue, listed.listWaiters);
     this.#projections?.sendDocument(id); // MOB7

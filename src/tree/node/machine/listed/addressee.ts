@@ -48,7 +48,7 @@ export class Addressee extends Waiters {
   phase: Phase = "next";
   /** The plan of its declaration, which tells it from a later child of `startChild` with the same id. */
   plan: unknown = null;
-  /** The supervisor has not accepted the entry, which is offered again at each change. */
+  /** It stands in `next` for an entry that the supervisor has rejected, and is offered again at each change. */
   isRejected = false;
   /** A link without a session, in which calls wait while it is `next`. */
   mailbox: ChildLink | null = null;

@@ -37,10 +37,16 @@ export class Addressees {
     return child;
   }
 
-  /** Moves a record to the end of `next`. */
-  putLast(child: Addressee): void {
-    this.next.delete(child.id);
-    this.next.set(child.id, child);
+  /** Returns the record for an entry of a followed list, which may be a new one. Call it in the list's order. */
+  confirm(entry: ListedChild): Addressee {
+    const child = this.find(entry) ?? this.add(entry);
+    if (!this.isUnstarted(child)) return child;
+    if (child.phase === "next") {
+      this.next.delete(child.id);
+      this.next.set(child.id, child);
+    } else if (child.entry.args !== entry.args) this.#runtime.owned.setArgs(child.id, entry.args);
+    child.entry = entry; // LCH5
+    return child;
   }
 
   /** The records in `next` whose ids are free. A stopping record keeps its id until it is gone. */

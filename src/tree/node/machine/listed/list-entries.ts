@@ -11,11 +11,9 @@ import type { ListedChild } from "../options.js";
 
 /** An index costs about as much as this many searches. */
 const SEARCHES_MAX = 16;
-/** Equals no result. */
-const UNREAD = Symbol("unread");
 
-/** Null while the list is not known. Undefined if there is none, as when the function has failed. */
-export type ListResult = readonly unknown[] | null | undefined;
+/** `unknown`: the function has returned null. `none`: it has failed, or no machine runs. With both, the last list counts. */
+export type ListResult = readonly unknown[] | "unknown" | "none";
 
 type UncheckedEntry = ListedChild | null | undefined;
 
@@ -24,17 +22,16 @@ export class ListReader {
   entries = new Map<string, ListedChild>();
   /** Why its other entries are invalid. */
   errors: readonly unknown[] = [];
-  /** The result that the children match. */
-  #followed: ListResult | typeof UNREAD = UNREAD;
+  /** The result that the children match, if any. */
+  #followed: ListResult | null = null;
   /** For the latest result that has not been followed. */
   #finder: EntryFinder | null = null;
   /** The latest result of any step, and its entries at that time. */
-  #seen: ListResult = null;
+  #seen: ListResult = "none";
   #seenEntries: readonly unknown[] = [];
 
-  /** Without a result, the last list counts. */
   find(id: string, result: ListResult): ListedChild | undefined {
-    if (result === this.#followed || !result) return this.entries.get(id);
+    if (result === this.#followed || typeof result === "string") return this.entries.get(id);
     if (this.#finder?.result !== result) this.#finder = new EntryFinder(result);
     return this.#finder.find(id);
   }
@@ -44,7 +41,7 @@ export class ListReader {
    * much cheaper than an index, and for most steps leaves one id or none. It compares `args` only where they matter.
    */
   changedIn(after: ListResult, doArgsMatter: (id: string) => boolean): readonly string[] {
-    if (!after || after === this.#seen) return [];
+    if (typeof after === "string" || after === this.#seen) return [];
     const before = this.#seenEntries;
     const isSameAt = (at: number): boolean => {
       const one = before.at(at) as UncheckedEntry;
@@ -64,10 +61,11 @@ export class ListReader {
   /** Takes the entries of a result that is to be followed. Returns false if the children match it already. */
   read(result: ListResult): boolean {
     this.#finder = null;
-    if (result && result !== this.#seen) this.#see(result);
-    if (result && result !== this.#followed && this.#repeatsFollowed(result)) this.#followed = result;
+    const isList = typeof result !== "string";
+    if (isList && result !== this.#seen) this.#see(result);
+    if (isList && result !== this.#followed && this.#repeatsFollowed(result)) this.#followed = result;
     const isNew = result !== this.#followed;
-    if (isNew && result) ({ entries: this.entries, errors: this.errors } = readEntries(result));
+    if (isNew && isList) ({ entries: this.entries, errors: this.errors } = readEntries(result));
     this.#followed = result;
     return isNew;
   }
@@ -80,7 +78,7 @@ export class ListReader {
 
   /** The children have changed, so the next result is read even if it is the same. */
   invalidate(): void {
-    this.#followed = UNREAD;
+    this.#followed = null;
   }
 
   #see(result: readonly unknown[]): void {

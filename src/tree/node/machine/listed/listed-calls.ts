@@ -1,6 +1,6 @@
 /**
- * Keeps each call for a listed child, or for a node below one, with its `Addressee`. By its path alone, a call would miss
- * a child that the machine has just listed, and a call that waits would reach a successor.
+ * Keeps each call or event for a listed child, or for a node below one, with its `Addressee`. By its path alone, a call would
+ * miss a child that the machine has just listed, and a call that waits would reach a successor.
  *
  * LCA1. A call is for the entry that the list has when the call first comes to this node. An idempotent call may run in
  *       any process of its path, so each of its attempts counts as a new call.
@@ -8,39 +8,90 @@
  *       the stop waits for the calls.
  * LCA3. While the list is not known, no id is unknown. Idempotent calls wait for the list in one link.
  */
+import type { AnyMachineSnapshot } from "xstate";
+import { runDetached } from "../../../../base/async-context.js";
 import type { OutgoingCall } from "../../../calls/call-entry.js";
 import { type CallSink, refused } from "../../../calls/call.js";
 import { CLIENTS_ID } from "../../../protocol/client-path.js";
 import { ONE_WAY } from "../../../protocol/machine-events.js";
-import { splitTarget } from "../../../protocol/path.js";
+import { pathBelow, splitTarget } from "../../../protocol/path.js";
 import { ChildLink } from "../../children/child-link.js";
-import type { ListedCallGate } from "../../core/child-listing.js";
+import type { ChildListing } from "../../core/child-listing.js";
 import type { NodeRuntime } from "../../runtime.js";
 import { type Addressee, rejectionOf, Waiters } from "./addressee.js";
+import type { ListResult } from "./list-entries.js";
 import type { ListedChildren } from "./listed-children.js";
 
-/** What the list of the machine's present snapshot says. */
-interface PresentList {
-  readonly isListKnown: boolean;
-  addresseeOf(id: string): Addressee | undefined;
+/** The longest wait for a change of a listed child before it is looked at again, in milliseconds. */
+const CHANGE_WAIT_MS = 1_000;
+
+interface ListedCallsPort {
+  /** The machine's present one. Undefined while no machine runs. */
+  readonly snapshot: AnyMachineSnapshot | undefined;
+  flush(): void;
 }
 
-export class ListedCalls implements ListedCallGate {
+export class ListedCalls implements ChildListing {
   /** The reads and events that wait until the list is known. */
   readonly listWaiters = new Waiters();
   /** Each is called once, when a known list has next been followed. */
   readonly onNextList = new Set<() => void>();
   readonly #runtime: NodeRuntime;
   readonly #listed: ListedChildren;
-  readonly #list: PresentList;
+  readonly #port: ListedCallsPort;
   #awaitingList: ChildLink | null = null;
   /** The node's own calls that are submitted again after `OVERLOADED`. */
   readonly #waitingForRoom = new WeakMap<OutgoingCall, Addressee>();
 
-  constructor(runtime: NodeRuntime, listed: ListedChildren, list: PresentList) {
+  constructor(runtime: NodeRuntime, listed: ListedChildren, port: ListedCallsPort) {
     this.#runtime = runtime;
     this.#listed = listed;
-    this.#list = list;
+    this.#port = port;
+  }
+
+  /** The listed child for which an event or a call to this id is meant now. */
+  addresseeOf(id: string): Addressee | undefined {
+    if (id === "") return undefined;
+    const { snapshot } = this.#port;
+    if (snapshot === undefined || this.#runtime.phase !== "running") return this.#listed.records.declared.get(id);
+    return this.#recordOf(id, this.#listed.results.of(snapshot));
+  }
+
+  /** `result` is a step's list, which need not have been followed yet. */
+  #recordOf(id: string, result: ListResult): Addressee | undefined {
+    const { list, records } = this.#listed;
+    if (records.next.get(id)?.isRejected === true) return undefined;
+    const entry = list.find(id, result);
+    // An unknown list may yet have a new entry. Otherwise the child of an earlier list takes what comes until it is gone.
+    if (entry === undefined)
+      return result === "unknown" ? undefined : (records.next.get(id) ?? records.declared.get(id));
+    const known = records.find(entry);
+    // The next `follow` must confirm or dismiss a new record, even if the list is then as it was.
+    if (known === undefined) list.invalidate();
+    return known ?? records.add(entry);
+  }
+
+  /** False while the user's function returns null, and before the machine has started. */
+  get #isListKnown(): boolean {
+    const { snapshot } = this.#port;
+    if (this.#runtime.phase !== "running" || snapshot?.status === "done") return true;
+    return snapshot !== undefined && this.#listed.results.of(snapshot) !== "unknown";
+  }
+
+  nextChange(id: string): Promise<void> | null {
+    const result = this.#listed.results.of(this.#port.snapshot);
+    const child = this.#recordOf(id, result);
+    const isSettled = child?.phase === "declared" && this.#listed.list.find(id, result) !== undefined;
+    if (child === undefined || isSettled) return null;
+    return new Promise((resolve) => child.wait(this.#runtime.core, CHANGE_WAIT_MS, resolve));
+  }
+
+  ending(path: string): void {
+    this.#listed.ended.add(pathBelow(this.#runtime.core.path, path) ?? "");
+  }
+
+  flush(): void {
+    runDetached(() => this.#port.flush());
   }
 
   take(call: OutgoingCall, target: string): boolean {
@@ -60,7 +111,7 @@ export class ListedCalls implements ListedCallGate {
 
   /** Call it after the list has been followed. */
   listChanged(): void {
-    if (!this.#list.isListKnown) return;
+    if (!this.#isListKnown) return;
     const calls = this.#awaitingList?.calls.takeAll() ?? [];
     this.#awaitingList = null;
     for (const call of calls) this.#runtime.work.router.submit(call, call.target);
@@ -72,7 +123,7 @@ export class ListedCalls implements ListedCallGate {
   holdRead(call: OutgoingCall, target: string, retry: () => void): boolean {
     const { core, children } = this.#runtime;
     const { childId, rest } = splitTarget(target);
-    const child = this.#list.addresseeOf(childId);
+    const child = this.addresseeOf(childId);
     const link = children.get(childId);
     // A machine below may already run while the child itself is still starting.
     const isStarting = link?.isAwaited === true && !(rest !== "" && link.isOpen);
@@ -86,8 +137,8 @@ export class ListedCalls implements ListedCallGate {
   /** LCA1 */
   reserve(call: OutgoingCall, id: string): Addressee | undefined {
     const { idempotent, waitsForRoom } = call.content;
-    if (idempotent || waitsForRoom !== true) return this.#list.addresseeOf(id);
-    const child = this.#waitingForRoom.get(call) ?? this.#list.addresseeOf(id);
+    if (idempotent || waitsForRoom !== true) return this.addresseeOf(id);
+    const child = this.#waitingForRoom.get(call) ?? this.addresseeOf(id);
     if (child !== undefined) this.#waitingForRoom.set(call, child);
     return child;
   }
@@ -117,7 +168,7 @@ export class ListedCalls implements ListedCallGate {
   /** Whether only a list that is not known yet can say if a child has this id (LCA3). */
   mayBeListed(id: string): boolean {
     const hasLink = id === "" || id === CLIENTS_ID || this.#runtime.children.get(id) !== undefined;
-    return !hasLink && !this.#list.isListKnown;
+    return !hasLink && !this.#isListKnown;
   }
 }
 
