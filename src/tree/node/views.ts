@@ -5,7 +5,6 @@ import type { LinkState } from "../../../machines/node/link.js";
 import { REASON_DRAINING, REASON_LEAVING, STATES, type StatusReport } from "../protocol/messages.js";
 import type { ChildLink } from "./children/child-link.js";
 import { reasonsOf } from "./heartbeat/reporter.js";
-import type { EntriesPort } from "./view/entries.js";
 
 export interface ChildView {
   readonly id: string;
@@ -67,9 +66,9 @@ export interface NodeStatus {
   readonly dropped: Readonly<Record<string, number>>;
 }
 
-export function childView(link: ChildLink, nowMs: number, threadNodes: EntriesPort["threadNodes"]): ChildView {
+export function childView(link: ChildLink, nowMs: number): ChildView {
   const { id, path, state, critical, listed, report, reportAtMs } = link;
-  const ageMs = threadNodes.coreOf(link)?.isCalm === true ? 0 : nowMs - reportAtMs;
+  const ageMs = link.localCore?.isCalm === true ? 0 : nowMs - reportAtMs;
   return {
     id,
     path,

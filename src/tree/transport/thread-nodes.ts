@@ -1,74 +1,62 @@
 /**
  * The running nodes of this thread. Such nodes exchange few heartbeats or none, so their silence says nothing, and
- * they stall together. Local sessions, leases and watchers look here instead of asking.
+ * they stall together. Local sessions, leases, rules and watchers look here instead of asking.
  *
- * Simulated processes share a thread, but each has its own clock. So there is one table for each clock.
+ * Simulated processes share a thread, but each has its own clock. So a boot id counts on one clock, and a path on one
+ * transport. A path may have two nodes, and with a seeded `random` so may a boot id. Lists have the newest node last.
  */
 import type { Clock } from "../../base/time/clock.js";
 import type { Transport } from "./transport.js";
 
-export interface ThreadNode {
-  readonly core: { readonly path: string; readonly boot: string; readonly options: { readonly transport: Transport } };
+interface ThreadNode {
+  readonly path: string;
+  readonly boot: string;
+  readonly options: { readonly transport: Transport; readonly clock: Clock };
 }
 
-const byClock = new WeakMap<Clock, ThreadNodes<ThreadNode>>();
-/** A watcher knows only its transport. The key is the transport's `locals`, which a wrapper shares with what it wraps. */
-const byLocals = new WeakMap<object, Set<ThreadNodes<ThreadNode>>>();
+type Nodes = readonly ThreadNode[];
+/** By the clock or the transport, and then by boot id or path. */
+type Index = WeakMap<object, Map<string, Nodes>>;
 
-/** Separate trees may have the same paths, and with a seeded `random` the same boot ids. Lists have the newest node last. */
-export class ThreadNodes<Node extends ThreadNode> {
-  readonly #byBoot = new Map<string, readonly Node[]>();
-  readonly #byPath = new Map<string, readonly Node[]>();
+const byBoot: Index = new WeakMap();
+/** A transport that has `locals` is listed under those, which a wrapper shares with what it wraps. */
+const byPath: Index = new WeakMap();
 
-  add(node: Node): void {
-    const { path, boot, options } = node.core;
-    this.#byBoot.set(boot, this.withBoot(boot).concat(node));
-    this.#byPath.set(path, this.at(path).concat(node));
-    const { locals } = options.transport;
-    if (locals === undefined) return;
-    locals.add(boot);
-    byLocals.set(locals, (byLocals.get(locals) ?? new Set()).add(this));
-  }
-
-  delete(node: Node): void {
-    const { path, boot, options } = node.core;
-    unlist(this.#byBoot, boot, node);
-    unlist(this.#byPath, path, node);
-    options.transport.locals?.delete(boot);
-  }
-
-  withBoot(boot: string): readonly Node[] {
-    return this.#byBoot.get(boot) ?? [];
-  }
-
-  at(path: string): readonly Node[] {
-    return this.#byPath.get(path) ?? [];
-  }
-
-  /** The core of a child whose session is within this thread. It knows what is not worth a report. */
-  coreOf(child: {
-    readonly isLocal: boolean;
-    readonly isOpen: boolean;
-    readonly boot: string;
-  }): Node["core"] | undefined {
-    return child.isLocal && child.isOpen ? this.withBoot(child.boot).at(-1)?.core : undefined;
-  }
+export function addThreadNode(node: ThreadNode): void {
+  relist(node, (nodes) => nodes.concat(node));
+  node.options.transport.locals?.add(node.boot);
 }
 
-function unlist<Node>(lists: Map<string, readonly Node[]>, key: string, node: Node): void {
-  const others = lists.get(key)?.filter((each) => each !== node) ?? [];
-  if (others.length === 0) lists.delete(key);
-  else lists.set(key, others);
+export function deleteThreadNode(node: ThreadNode): void {
+  relist(node, (nodes) => nodes.filter((each) => each !== node));
+  node.options.transport.locals?.delete(node.boot);
 }
 
-export function threadNodesOf(clock: Clock): ThreadNodes<ThreadNode> {
-  if (!byClock.has(clock)) byClock.set(clock, new ThreadNodes());
-  return byClock.get(clock) as ThreadNodes<ThreadNode>;
+/** Changes the node's list in each index. */
+function relist({ boot, path, options }: ThreadNode, change: (nodes: Nodes) => Nodes): void {
+  const relistIn = (index: Index, scope: object, key: string): void => {
+    const lists = index.get(scope) ?? new Map<string, Nodes>();
+    const nodes = change(lists.get(key) ?? []);
+    if (nodes.length === 0) lists.delete(key);
+    else index.set(scope, lists.set(key, nodes));
+  };
+  relistIn(byBoot, options.clock, boot);
+  relistIn(byPath, options.transport.locals ?? options.transport, path);
+}
+
+/** Those on the clock of the asking node. All nodes are of one class. */
+export function nodesWithBoot<Node extends ThreadNode>(asker: Node, boot: string): readonly Node[] {
+  return (byBoot.get(asker.options.clock)?.get(boot) ?? []) as readonly Node[];
+}
+
+/** Those on the transport of the asking node. */
+export function nodesAt<Node extends ThreadNode>(asker: Node, path: string): readonly Node[] {
+  const { transport } = asker.options;
+  const nodes = (byPath.get(transport.locals ?? transport)?.get(path) ?? []) as readonly Node[];
+  return nodes.filter(({ options }) => options.transport === transport);
 }
 
 /** Whether a node runs at this path on a transport that never leaves the thread. */
 export function runsLocally({ locals }: Transport, path: string): boolean {
-  if (locals === undefined) return false;
-  const nodes = [...(byLocals.get(locals) ?? [])].flatMap((table) => table.at(path));
-  return nodes.some(({ core }) => core.options.transport.locals === locals);
+  return locals !== undefined && byPath.get(locals)?.has(path) === true;
 }

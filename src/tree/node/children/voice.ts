@@ -41,7 +41,7 @@ export class Voice {
 
   /** Tells a process that it was superseded. */
   fence(link: ChildLink, boot: string): void {
-    const isLocal = this.#core.localSessions?.hasChild(boot) === true;
+    const isLocal = this.#core.listensLocally(boot);
     this.tell(link.id, { kind: "shutdown.fenced", seq: 0, boot, epoch: link.epoch }, { isLocal });
   }
 

@@ -20,6 +20,7 @@ import { endSubject } from "../../protocol/subjects.js";
 import type { Channel } from "../../session/channel.js";
 import type { Carried, FrameLetter } from "../../session/frame-letter.js";
 import { randomId } from "../../../base/time/clock.js";
+import { nodesWithBoot } from "../../transport/thread-nodes.js";
 import type { Letter, Route, Subscription } from "../../transport/transport.js";
 import type { Logger, ResolvedNodeOptions } from "../options/options.js";
 import type { ChildListing } from "./child-listing.js";
@@ -379,7 +380,16 @@ export class NodeCore {
 
   /** Whether the other node of a session within this thread still runs. */
   runsHere(boot: string): boolean {
-    return this.localSessions?.has(boot) ?? this.isLocal(boot);
+    return this.localSessions === null ? this.isLocal(boot) : this.#localPeer(boot) !== undefined;
+  }
+
+  /** Whether that node runs, and listens to its parent in our `localSessions`. */
+  listensLocally(boot: string): boolean {
+    return this.#localPeer(boot)?.hasLocalSupervisor === true;
+  }
+
+  #localPeer(boot: string): NodeCore | undefined {
+    return nodesWithBoot(this, boot).findLast(({ localSessions }) => localSessions === this.localSessions);
   }
 
   now(): number {

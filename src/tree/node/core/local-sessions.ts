@@ -11,58 +11,21 @@
  *       because `subtree-transport.ts` delivers their announcements.
  */
 import type { Clock } from "../../../base/time/clock.js";
-import { lastToken, parentPath } from "../../protocol/path.js";
 import { memoryTransport } from "../../transport/memory.js";
 import { isOwn } from "../../transport/own-transports.js";
-import type { ThreadNode, ThreadNodes } from "../../transport/thread-nodes.js";
 import type { LetterListener, Route, Subscription, Transport } from "../../transport/transport.js";
 import { SignTimers } from "./sign-timers.js";
-
-/** A running node. */
-interface LocalNode {
-  readonly core: ThreadNode["core"] & {
-    readonly options: { readonly onOrphaned: string };
-    readonly localSessions: LocalSessions | null;
-    hasLocalSupervisor: boolean;
-  };
-  readonly owned: { owns(id: string): boolean };
-  readonly children: { listenLocally(): void };
-}
-
-/** Also has the nodes of other transports. */
-type LocalNodes = ThreadNodes<LocalNode>;
 
 export class LocalSessions {
   readonly signTimers: SignTimers;
   /** One of the nodes has had an `onOrphaned` with which calls wait in an outage (LSC7). */
   mayHoldCalls = false;
   readonly #broker: Required<Pick<Transport, "route" | "collect">>;
-  readonly #nodes: LocalNodes;
-  readonly #isOurs = ({ core }: LocalNode): boolean => core.localSessions === this;
 
-  constructor(clock: Clock, nodes: LocalNodes) {
+  constructor(clock: Clock) {
     // Senders check sizes against the server's limit, which can change.
     this.#broker = memoryTransport({ clock, maxPayloadBytes: Number.MAX_SAFE_INTEGER }) as Required<Transport>;
     this.signTimers = new SignTimers(clock);
-    this.#nodes = nodes;
-  }
-
-  /** Call it before the node listens. */
-  add({ core }: LocalNode): void {
-    if (core.options.onOrphaned !== "continue") this.mayHoldCalls = true;
-    const parent = this.#nodes.at(parentPath(core.path) ?? "").findLast(this.#isOurs);
-    if (parent?.owned.owns(lastToken(core.path)) !== true) return;
-    parent.children.listenLocally();
-    core.hasLocalSupervisor = true;
-  }
-
-  has(boot: string): boolean {
-    return this.#nodes.withBoot(boot).some(this.#isOurs);
-  }
-
-  /** Whether that node runs, and listens here to its parent. */
-  hasChild(boot: string): boolean {
-    return this.#nodes.withBoot(boot).findLast(this.#isOurs)?.core.hasLocalSupervisor === true;
   }
 
   route(subject: string): Route {
@@ -77,10 +40,10 @@ export class LocalSessions {
 const byTransport = new WeakMap<Transport, WeakMap<Clock, LocalSessions>>();
 
 /** Null for a user's transport (LOS1), and for one that never leaves the thread. */
-export function localSessionsOf(transport: Transport, clock: Clock, nodes: LocalNodes): LocalSessions | null {
+export function localSessionsOf(transport: Transport, clock: Clock): LocalSessions | null {
   if (transport.locals !== undefined || !isOwn(transport)) return null;
   const byClock = byTransport.get(transport) ?? new WeakMap<Clock, LocalSessions>();
-  const sessions = byClock.get(clock) ?? new LocalSessions(clock, nodes);
+  const sessions = byClock.get(clock) ?? new LocalSessions(clock);
   byClock.set(clock, sessions);
   byTransport.set(transport, byClock);
   return sessions;

@@ -19,6 +19,7 @@ import {
 } from "../../../../machines/node/held-work.js";
 import type { Call } from "../../calls/call.js";
 import { pathBelow } from "../../protocol/path.js";
+import { nodesWithBoot } from "../../transport/thread-nodes.js";
 import type { NodeCore } from "../core/core.js";
 import type { Lease } from "./lease.js";
 
@@ -26,7 +27,6 @@ export interface LeaseChainPort {
   readonly core: NodeCore;
   readonly lease: Lease;
   readonly leaseChain: LeaseChain;
-  readonly threadNodes: { withBoot(boot: string): readonly LeaseChainPort[] };
   readonly owned: { has(id: string): boolean };
   readonly pulse: { latenessMs(nowMs: number): number };
   readonly work: { resume(): void };
@@ -51,8 +51,8 @@ export class LeaseChain {
 
   /** Call it when the parent process with this boot id has opened a session (LSC4). An autonomous node is always a head. */
   follow(parentBoot: string): void {
-    const { core, threadNodes } = this.#node;
-    const parent = threadNodes.withBoot(parentBoot).at(-1);
+    const { core } = this.#node;
+    const parent = nodesWithBoot(core, parentBoot).at(-1)?.owner as LeaseChainPort | null | undefined;
     const isHead = core.isAutonomous || parent?.core.path !== core.parentPath;
     this.#stopWaiting();
     this.#parent = isHead ? null : parent.leaseChain;
@@ -79,11 +79,11 @@ export class LeaseChain {
 
   /** Returns whether a command of the parent may be relayed to this child now (LSC5). If not, use `whenResumed`. */
   permitsRelay(call: Call, child: { readonly id: string; readonly boot: string }): boolean {
-    const { core, owned, threadNodes } = this.#node;
+    const { core, owned } = this.#node;
     if (!owned.has(child.id)) return true;
     this.#noteStallOfHead(core.now());
     if (this.#head.lease.state === "valid") return true;
-    const asksHeadItself = threadNodes.withBoot(child.boot).length > 0;
+    const asksHeadItself = nodesWithBoot(core, child.boot).length > 0;
     return asksHeadItself || !callWaitsForLease(this.#situation, this.#callerOf(call));
   }
 

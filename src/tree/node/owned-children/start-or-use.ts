@@ -25,7 +25,6 @@ export interface StartOrUsePort {
   readonly core: NodeCore;
   readonly children: Children;
   readonly owned: OwnedChildren;
-  readonly threadNodes: { coreOf(link: ChildLink): NodeCore | undefined };
   /** Whether starting a child means something: the node runs and is not stopping. */
   readonly isRunning: boolean;
 }
@@ -90,7 +89,7 @@ async function lookAtOwned(request: StartOrUse, link: ChildLink, child: Supervis
   if (outcome !== undefined) return outcome; // SOU2
   if (operations.standsBy(id)) return operations.info(id);
   if (child.state === "stopped" && child.terminated) return operations.restart(id);
-  const isEnding = child.state === "stopping" || child.terminated || (child.state === "running" && willEnd(port, link));
+  const isEnding = child.state === "stopping" || child.terminated || (child.state === "running" && willEnd(link));
   if (child.state === "running" && !isEnding) return operations.info(id);
   port.owned.hurry(id, "call");
   const decision = await port.owned.supervision.nextChange(id, deadline.signal);
@@ -104,22 +103,22 @@ async function lookAtOwned(request: StartOrUse, link: ChildLink, child: Supervis
 
 /** @throws ChildNotStartedError, once the child has ended, because only its end reports the cause */
 async function assertNotCrashed({ port, operations, deadline }: StartOrUse, link: ChildLink): Promise<void> {
-  if (!hasCrashed(port, link) || operations.standsBy(link.id)) return;
+  if (!hasCrashed(link) || operations.standsBy(link.id)) return;
   if (link.isOpen) await port.owned.supervision.nextChange(link.id, deadline.signal);
   throw new ChildNotStartedError(link.path, link.endedWhy || "its machine crashed");
 }
 
 /** A crash is reported only later, unless it was in the first step. A child in this thread can be asked. */
-function hasCrashed({ threadNodes }: StartOrUsePort, link: ChildLink): boolean {
-  if (threadNodes.coreOf(link)?.hasCrashed === true) return true;
+function hasCrashed(link: ChildLink): boolean {
+  if (link.localCore?.hasCrashed === true) return true;
   return link.hasReported && ((link.report?.reasons ?? 0) & REASON_FIRST_STEP) !== 0;
 }
 
 /** Whether a child has finished, has failed or is stopping, although its supervisor still counts it as running. */
-function willEnd(port: StartOrUsePort, link: ChildLink): boolean {
-  if (link.hasFinished || hasCrashed(port, link)) return true;
+function willEnd(link: ChildLink): boolean {
+  if (link.hasFinished || hasCrashed(link)) return true;
   // The stop of an idle child is reported only later.
-  if (port.threadNodes.coreOf(link)?.isLeaving === true) return true;
+  if (link.localCore?.isLeaving === true) return true;
   const { report } = link;
   if (report === null || !link.hasReported) return false;
   return STATES[report.state] === "FAILED" || (report.reasons & REASON_LEAVING) !== 0;
@@ -134,7 +133,7 @@ async function lookAtRemote({ port, operations, spec, deadline }: StartOrUse, li
     if (children.get(link.id) === undefined) return null;
   }
   if (spec.owned === null) return operations.info(link.id);
-  const isSettled = (): boolean => (link.isAttached ? !willEnd(port, link) : !link.isOpen);
+  const isSettled = (): boolean => (link.isAttached ? !willEnd(link) : !link.isOpen);
   if (!isSettled()) {
     const untilMs = core.now() + spec.owned.plan.startTimeoutMs;
     const isOver = (): boolean => isSettled() || !port.isRunning || deadline.isOver;

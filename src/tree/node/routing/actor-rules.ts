@@ -10,48 +10,26 @@
  */
 import { forbidden } from "../../../../machines/grants/grant.js";
 import { parentPath, pathBelow, splitTarget } from "../../protocol/path.js";
+import { nodesAt } from "../../transport/thread-nodes.js";
 import type { Transport } from "../../transport/transport.js";
 import type { NodeCore } from "../core/core.js";
 import { grantOf } from "../core/grant-of.js";
 import { reportRejection } from "../core/rejected-children.js";
 import { refusalBy } from "./authorization.js";
 
-interface Guards {
-  readonly byPath: Map<string, NodeCore>;
-  /** One warning serves all of them, because a program may have thousands of nodes with the same rule. */
-  hasWarned: boolean;
-}
-
 const SENDS = "sendToActor, sendToRoom and callLive";
 
-const byTransport = new WeakMap<Transport, Guards>();
-
-/** Call it when a node begins to run. */
-export function openActorRules(core: NodeCore): void {
-  const { authorize, confine, transport } = core.options;
-  const guards = byTransport.get(transport);
-  if (guards !== undefined) core.guard = guardAbove(core, guards); // AUA2
-  if (authorize === null && confine === null) return;
-  if (guards === undefined) byTransport.set(transport, { byPath: new Map([[core.path, core]]), hasWarned: false });
-  else guards.byPath.set(core.path, core);
-}
-
-/** Call it when a node has ended. */
-export function closeActorRules(core: NodeCore): void {
-  const byPath = byTransport.get(core.options.transport)?.byPath;
-  if (byPath?.get(core.path) === core) byPath.delete(core.path);
-}
+/** One warning serves all guards of a transport, because a program may have thousands of nodes with the same rule. */
+const warned = new WeakSet<Transport>();
 
 /** Returns why `ancestor` must not make the call `name` for `sender`, or null if it may. */
 export function whySendDenied(sender: NodeCore, ancestor: NodeCore, name: string): string | null {
-  const guards = byTransport.get(sender.options.transport);
-  if (guards === undefined) return null;
   for (let node = sender; node !== ancestor;) {
-    const guard = guardAbove(node, guards);
+    const guard = guardAbove(node);
     if (guard === null || pathBelow(ancestor.path, guard.path) === null) return null;
     node.guard = guard; // AUA2
     const { authorizeActors } = guard.options;
-    if (authorizeActors === null) warnOfSkippedRule(guard, sender, guards);
+    if (authorizeActors === null) warnOfSkippedRule(guard, sender);
     const denial = authorizeActors === true ? denialBy(guard, sender, ancestor, name) : null; // AUA1
     if (denial !== null) return denial;
     node = guard;
@@ -59,12 +37,17 @@ export function whySendDenied(sender: NodeCore, ancestor: NodeCore, name: string
   return null;
 }
 
-function guardAbove(core: NodeCore, { byPath }: Guards): NodeCore | null {
+/** A node that begins to run keeps the result as its `guard` (AUA2). */
+export function guardAbove(core: NodeCore): NodeCore | null {
   for (let path = parentPath(core.path); path !== null; path = parentPath(path)) {
-    const guard = byPath.get(path) ?? core.guard;
+    const guard = nodesAt(core, path).findLast(isGuard) ?? core.guard;
     if (guard?.path === path) return guard;
   }
   return null;
+}
+
+export function isGuard({ options }: NodeCore): boolean {
+  return options.authorize !== null || options.confine !== null;
 }
 
 function denialBy(guard: NodeCore, sender: NodeCore, ancestor: NodeCore, name: string): string | null {
@@ -83,11 +66,11 @@ function confinedChildOf(guard: NodeCore, sender: NodeCore): string | null {
   return grantOf(guard, childId) === null ? null : `${guard.path}.${childId}`;
 }
 
-function warnOfSkippedRule(guard: NodeCore, sender: NodeCore, guards: Guards): void {
-  if (guards.hasWarned) return;
+function warnOfSkippedRule(guard: NodeCore, sender: NodeCore): void {
+  if (warned.has(guard.options.transport)) return;
   const rule = skippedRuleOf(guard, sender);
   if (rule === null) return;
-  guards.hasWarned = true;
+  warned.add(guard.options.transport);
   guard.log.warn(
     { event: "rule.skipped", path: guard.path, rule, caller: sender.path },
     `the option ${rule} of ${guard.path} does not apply to the ${SENDS} of ${sender.path}; set authorizeActors to true to apply it, or to false to confirm this`,

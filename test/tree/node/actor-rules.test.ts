@@ -1,0 +1,20 @@
+import { expect, test } from "vitest";
+import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
+import { whySendDenied } from "../../../src/tree/node/routing/actor-rules.js";
+import { World } from "./kit.js";
+
+test("a rule for actors still decides after a second copy of its node has ended", async () => {
+  const world = new World();
+  const process = world.process();
+  const guarded = { process, path: "shop.plugins", authorize: () => false, authorizeActors: true };
+  const shop = world.node({ process, path: "shop" });
+  const copy = world.node(guarded);
+  await shop.start();
+  await world.node(guarded).start();
+  await copy.start();
+  await world.settle(copy.stop());
+  const plugin = world.node({ process, path: "shop.plugins.mail" });
+  await plugin.start();
+
+  expect(whySendDenied(coreOf(plugin)!, coreOf(shop)!, "send")).toContain("shop.plugins");
+});
