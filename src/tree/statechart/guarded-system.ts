@@ -6,7 +6,8 @@
  *       root actor, because its earlier events have taken effect.
  * GSY2. An actor that fails leaves no child running.
  * GSY3. An async action that rejects crashes the root actor, and not the process.
- * GSY4. While the node stops, the error of an invocation is ignored, because the stop may have caused it.
+ * GSY4. While the node stops, the error of an invocation is ignored, because the stop may have caused it. With
+ *       `ignoresResults`, so is its result.
  */
 import {
   type AnyActor,
@@ -70,7 +71,6 @@ export class GuardedSystem implements SystemOwner {
   #ids: SystemIds | undefined;
   /** What the signal of an invoked promise says when it aborts. */
   abortCode: AbortCode = "STATE_EXITED";
-  /** Whether the results of invocations are ignored too (GSY4). */
   ignoresResults = false;
   readonly #options: SystemOptions;
   readonly #port: SystemPort;
@@ -180,7 +180,7 @@ export class GuardedSystem implements SystemOwner {
     const loop = this.#bounds.observe(event);
     if (loop === null) return this.#options.inspect?.(event);
     // Only a throw ends the loop (GSY1). XState catches it if it is in a new child, so a held step is told as well.
-    step.held?.reject(loop);
+    step.held?.noteEndlessLoop(loop);
     throw loop;
   }
 

@@ -26,7 +26,7 @@ const DEFERRED_ACTIONS: ReadonlySet<string> = new Set(
 );
 
 export class HeldStep {
-  /** Why the step is to be discarded. Null once effects have run. */
+  /** Why the step was discarded, if it was. */
   rejection: Error | null = null;
   readonly #check: StepCheck | null;
   readonly #deferActions: boolean | null;
@@ -35,6 +35,7 @@ export class HeldStep {
   readonly #created = new Set<AnyActorRef>();
   readonly #stopped: AnyActorRef[] = [];
   #isHeld = true;
+  #endlessLoop: Error | null = null;
 
   /** If `deferActions` is null, a step with a check defers actions, unless the context has a live object. */
   constructor(check: StepCheck | null, deferActions: boolean | null, ids: SystemIds) {
@@ -45,48 +46,52 @@ export class HeldStep {
 
   /** Returns the next snapshot, or `before` with a `rejection`: an endless loop, or what the check has returned. */
   take(before: AnyMachineSnapshot, real: AnyActorScope, step: Step): AnyMachineSnapshot {
-    const after = (this.#run(before, real, step) ?? before) as AnyMachineSnapshot;
-    if (this.#isHeld && after !== before) this.rejection ??= this.#check?.(viewOf(after), viewOf(before)) ?? null;
+    const after = this.#compute(before, real, step);
+    if (this.#isHeld) this.rejection = this.#endlessLoop ?? this.#checked(after, before);
     if (this.rejection === null) this.#release();
     else this.#discard(before, real);
     return this.rejection === null ? after : before;
   }
 
-  /** Calls `step` with a scope that holds effects. Returns null for an endless loop that can still be discarded. */
-  #run(before: AnyMachineSnapshot, real: AnyActorScope, step: Step): Snapshot<unknown> | null {
+  /** Call this when the step, or the first step of a child that it creates, proves endless. */
+  noteEndlessLoop(loop: Error): void {
+    this.#endlessLoop ??= loop;
+  }
+
+  /** Call this for each actor that is created during the step. */
+  created(actor: AnyActorRef): void {
+    this.#created.add(actor);
+  }
+
+  /** Calls `step` with a scope that holds its effects. */
+  #compute(before: AnyMachineSnapshot, real: AnyActorScope, step: Step): AnyMachineSnapshot {
     const defersActions = this.#deferActions ?? (this.#check !== null && !holdsLiveObject(before.context));
     try {
       return step({
         ...real,
         defer: (effect) => this.#hold(() => real.defer(effect)),
         actionExecutor: (action) => this.#execute(action, real, defersActions),
-      });
+      }) as AnyMachineSnapshot;
     } catch (thrown) {
-      if (this.#isHeld && thrown instanceof EndlessLoopError) return null;
+      // `noteEndlessLoop` has been called, so the step is discarded.
+      if (this.#isHeld && thrown instanceof EndlessLoopError) return before;
       this.#release(); // XState runs the actions that come before an error.
       throw thrown;
     }
   }
 
-  reject(reason: Error): void {
-    if (this.#isHeld) this.rejection ??= reason;
-  }
-
-  /** Call this for each actor that is created during the step. */
-  created(actor: AnyActorRef): void {
-    if (this.#isHeld) this.#created.add(actor);
+  #checked(after: AnyMachineSnapshot, before: AnyMachineSnapshot): Error | null {
+    return this.#check === null || after === before ? null : this.#check(viewOf(after), viewOf(before));
   }
 
   /** Runs the held effects. Later effects of the step are not held. @throws what an action throws */
   #release(): void {
-    this.rejection = null;
     this.#end();
     for (const effect of this.#effects.splice(0)) effect(); // HST1
   }
 
-  /** `before` is the snapshot to which the machine returns. */
+  /** XState has registered the system ids of the new actors. Only a stop frees those, so one is computed for them (HST2). */
   #discard(before: AnyMachineSnapshot, real: AnyActorScope): void {
-    // HST2. The new actors were never started, but XState has registered their system ids. Only a stop frees those.
     const named = [...this.#created].filter((actor) => systemIdOf(actor) !== undefined);
     if (named.length > 0) {
       const children = Object.fromEntries(named.map((actor) => [actor.sessionId, actor]));
@@ -96,6 +101,7 @@ export class HeldStep {
     this.#end();
   }
 
+  /** The children that the step stops get their system ids back. Each loses it again if its stop is released. */
   #end(): void {
     this.#isHeld = false;
     for (const actor of this.#stopped.splice(0)) this.#ids.keep(actor);
