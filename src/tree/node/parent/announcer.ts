@@ -41,9 +41,9 @@ export class Announcer {
   #isRetired = false;
   #delayMs = 0;
   #timer: Timer | null = null;
-  #dueAtMs = 0;
   /** Attempts left to answer a newer parent that called. */
   #callAttempts: number | null = null;
+  #rivalEpoch: Epoch = [];
   /** Whether the next announcement repeats the latest attempt. */
   #isRepeating = false;
 
@@ -51,9 +51,12 @@ export class Announcer {
     this.#port = port;
   }
 
-  /** Whether it answers the call of a newer parent; the present one's offers are no answer meanwhile. */
-  get isAnsweringRival(): boolean {
-    return this.#callAttempts !== null;
+  /**
+   * Whether an offer of our present parent, with this epoch, counts for nothing. Both parents hear the announcement that a
+   * newer one has called for. The offer counts only if ours has since raised its epoch above the other's.
+   */
+  awaitsRivalOver(parentEpoch: Epoch): boolean {
+    return this.#callAttempts !== null && compareEpochs(parentEpoch, this.#rivalEpoch) <= 0;
   }
 
   /** Announces now, and again until it is stopped. */
@@ -65,17 +68,25 @@ export class Announcer {
   }
 
   /** A parent called: answers soon, but ten thousand children must not answer one broadcast in the same instant. */
-  startSoon({ isRival }: { readonly isRival: boolean }): void {
+  startSoon(): void {
     if (this.#isRetired) return;
     this.isSeeking = true;
     this.#delayMs = 0;
-    if (isRival) this.#callAttempts = CALL_ATTEMPTS_MAX;
     this.#arm(this.#port.core.options.random() * PROBE_ANSWER_MAX_MS);
+  }
+
+  /** A newer parent than ours has called. */
+  answerRival(epoch: Epoch): void {
+    if (this.#isRetired) return;
+    this.#rivalEpoch = epoch;
+    this.#callAttempts = CALL_ATTEMPTS_MAX;
+    this.startSoon();
   }
 
   /** Announces soon instead of at the end of a long delay, if it announces at all. */
   hurry(): void {
-    if (this.isSeeking) this.startSoon({ isRival: this.#callAttempts !== null });
+    if (this.#callAttempts !== null) this.answerRival(this.#rivalEpoch);
+    else if (this.isSeeking) this.startSoon();
   }
 
   stop(): void {
@@ -150,7 +161,7 @@ export class Announcer {
   #announceNext(): void {
     if (this.#callAttempts !== null && this.#callAttempts-- === 0) return this.stop();
     if (!this.#isRepeating) this.#attempt++;
-    this.#isRepeating = this.isAnsweringRival; // AN2
+    this.#isRepeating = this.#callAttempts !== null; // AN2
     this.announce();
     this.#delayMs = nextBackoffMs(this.#backoff, this.#delayMs, this.#port.core.options.random());
     this.#arm(this.#delayMs);
@@ -162,17 +173,14 @@ export class Announcer {
   }
 
   #arm(delayMs: number): void {
+    const { clock } = this.#port.core.options;
     this.#clearTimer();
-    this.#dueAtMs = this.#port.core.options.clock.now() + delayMs;
-    this.#timer = this.#port.core.options.clock.setTimeout(() => this.#due(), delayMs);
-  }
-
-  #due(): void {
-    const timer = this.#timer;
-    readFirst(this.#port.core.options.clock, this.#dueAtMs, () => {
-      // AN1
+    const dueAtMs = clock.now() + delayMs;
+    const announce = (): void => {
       if (this.#timer === timer) this.#announceNext();
-    });
+    };
+    const timer = clock.setTimeout(() => readFirst(clock, dueAtMs, announce), delayMs); // AN1
+    this.#timer = timer;
   }
 
   #clearTimer(): void {

@@ -54,8 +54,6 @@ export class Claims {
   /** It has spoken while there was no session. */
   #isBack = false;
   #takeovers = NO_TAKEOVERS;
-  /** Epoch of the newer parent whose call is answered. */
-  #rivalEpoch: Epoch = [];
   #doubt: Doubt | null = null;
 
   constructor(port: ClaimsPort) {
@@ -81,20 +79,6 @@ export class Claims {
     if (isTakeoverAllowed(this.#takeovers, core.now(), CONTESTED)) return true;
     this.#port.tell({ kind: "error.duplicate", seq: 0, boot: parentBoot });
     return false;
-  }
-
-  /** A newer parent called, and is answered. */
-  answering(rivalEpoch: Epoch): void {
-    this.#rivalEpoch = rivalEpoch;
-  }
-
-  /**
-   * Whether an offer of our present parent counts for nothing: both parents hear the announcement that a newer one called for,
-   * and the present one is quick to answer it. It counts if it has raised its epoch above the other's since it opened our
-   * session: the other must learn of that.
-   */
-  isOutranked(parentEpoch: Epoch): boolean {
-    return compareEpochs(parentEpoch, this.#rivalEpoch) <= 0;
   }
 
   /**

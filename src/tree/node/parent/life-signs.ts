@@ -1,35 +1,23 @@
-/** What a child needs for local sessions with its supervisor: it listens within the thread, and publishes signs of life. */
+/** The signs of life that a child publishes at the server while it has a local session with its supervisor (sign-timers.ts). */
 import { signIntervalMs } from "../../../../machines/node/heartbeat-interval.js";
 import { NOTICE_TTL_MS } from "../../protocol/end-notice.js";
-import { broadcastSubject, downSubject, upSubject } from "../../protocol/subjects.js";
+import { upSubject } from "../../protocol/subjects.js";
 import { frameApart } from "../../session/frame-letter.js";
-import type { LetterListener, Subscription } from "../../transport/transport.js";
 import type { NodeCore } from "../core/core.js";
-import type { LocalSessions } from "../core/local-sessions.js";
-import type { Signer, SignTimer } from "../core/sign-timers.js";
+import type { Signer, SignTimer, SignTimers } from "../core/sign-timers.js";
 import { neighboursOf } from "../core/neighbours.js";
 
-interface Listeners {
-  readonly direct: LetterListener;
-  readonly broadcast: LetterListener;
-}
-
-export class LocalUplink implements Signer {
+export class LifeSigns implements Signer {
   readonly #core: NodeCore;
-  readonly #sessions: LocalSessions;
-  readonly #direct: Subscription;
-  readonly #broadcasts: Subscription;
+  readonly #timers: SignTimers;
   /** The same frame for a whole session. */
   #sign: Uint8Array | null = null;
   /** Null unless a local session is open. */
   #timer: SignTimer | null = null;
 
-  constructor(core: NodeCore, sessions: LocalSessions, { direct, broadcast }: Listeners) {
-    const { transport } = core.options;
+  constructor(core: NodeCore, timers: SignTimers) {
     this.#core = core;
-    this.#sessions = sessions;
-    this.#direct = sessions.listen(downSubject(transport, core.path), direct);
-    this.#broadcasts = sessions.listen(broadcastSubject(transport, core.parentPath ?? ""), broadcast);
+    this.#timers = timers;
   }
 
   get #intervalMs(): number {
@@ -40,7 +28,7 @@ export class LocalUplink implements Signer {
   /** A watcher tells a successor by its new session, so the first sign leaves at once. */
   opened(session: string): void {
     this.#sign = this.#encodeSign(session);
-    this.#timer = this.#sessions.signTimers.add(this, this.#intervalMs);
+    this.#timer = this.#timers.add(this, this.#intervalMs);
     this.showLife();
   }
 
@@ -63,10 +51,5 @@ export class LocalUplink implements Signer {
     const { connection } = neighboursOf(core);
     const slackMs = Math.ceil(this.#intervalMs - heartbeat.maxMs);
     return frameApart([{ kind: "ack.alive", seq: 0, connection, slackMs }], session).toBytes();
-  }
-
-  close(): void {
-    this.#direct.unsubscribe();
-    this.#broadcasts.unsubscribe();
   }
 }
