@@ -36,8 +36,6 @@ export interface EvidenceNode {
 interface Tree {
   readonly number: number;
   nodes: number;
-  /** The running nodes that have the option `authorize`. */
-  readonly guards: Set<EvidenceNode>;
 }
 
 const MACHINES_MAX = 100;
@@ -54,12 +52,11 @@ let inherited: { readonly path: string; readonly passed: unknown } | null = null
 
 /** Call this once for each node that starts, but not for a client. */
 export function nodeStarted(node: EvidenceNode): void {
-  const { transport, authorize } = node.options;
+  const { transport } = node.options;
   const known = trees.get(transport);
-  const tree = known?.nodes ? known : { number: ++treeCount, nodes: 0, guards: new Set<EvidenceNode>() }; // EVS2
+  const tree = known?.nodes ? known : { number: ++treeCount, nodes: 0 }; // EVS2
   if (tree !== known) trees.set(transport, tree);
   tree.nodes++;
-  if (authorize !== null) tree.guards.add(node);
   if (inherited?.path === node.path) {
     acceptEvidence(transport, node.path, inherited.passed);
     inherited = null;
@@ -68,10 +65,10 @@ export function nodeStarted(node: EvidenceNode): void {
 }
 
 export function nodeEnded(node: EvidenceNode): void {
-  const { transport } = node.options;
+  const { transport, authorize } = node.options;
   const tree = trees.get(transport) as Tree;
   tree.nodes--;
-  if (tree.guards.delete(node)) outdateBelow(transport, node.path); // EVS4
+  if (authorize !== null) outdateBelow(transport, node.path); // EVS4
 }
 
 /** EVS3 */
@@ -87,15 +84,6 @@ export function outdateBelow(transport: object, path: string): void {
 
 export function keptEvidence(transport: object, name: string): KeptEvidence | undefined {
   return store.size === 0 ? undefined : store.get(keyOf(transport, name));
-}
-
-/** Returns the evidence with which a node may answer for a descendant that is not there. */
-export function evidenceOfAbsent({ path, options }: EvidenceNode, name: string): KeptEvidence | undefined {
-  const kept = keptEvidence(options.transport, name);
-  if (kept?.explainsAbsence !== true) return undefined;
-  const guards = [...(trees.get(options.transport)?.guards ?? [])].filter((guard) => guard.path !== path);
-  const isGuarded = guards.some((guard) => isWithin(path, guard.path) && isWithin(guard.path, name)); // EVS4
-  return isGuarded ? undefined : kept;
 }
 
 export function decodeEvidence({ bytes }: KeptEvidence): Evidence {

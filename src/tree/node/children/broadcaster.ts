@@ -199,7 +199,7 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog, R
   #publishFrame(frame: FrameLetter, ttlMs: number): void {
     const { localSessions, options } = this.#core;
     if (localSessions !== null && this.openCount > this.distantCount) {
-      this.#localOutlet ??= localSessions.route(broadcastSubject(options.transport, this.#port.path));
+      this.#localOutlet ??= localSessions.broker.route(broadcastSubject(options.transport, this.#port.path));
       this.#core.publish(this.#localOutlet, frame);
       if (this.#port.areLocal) return;
     }

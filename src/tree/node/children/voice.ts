@@ -48,7 +48,7 @@ export class Voice {
   /** Tells one child something outside the present session. */
   tell(id: string, message: DownMessage, { session = "", ack = 0, isLocal = false } = {}): void {
     const { transport } = this.#core.options;
-    const outlet = this.#core.sessionOutlet(downSubject(transport, `${this.#path}.${id}`), { isLocal });
+    const outlet = this.#core.outlet(downSubject(transport, `${this.#path}.${id}`), { isLocal });
     this.#core.tap?.carried(this.#core.path, `${this.#path}.${id}`, [message]);
     this.#core.publish(outlet, frameApart([message], session, ack));
   }

@@ -265,14 +265,10 @@ export class NodeCore {
     return transport.route === undefined ? 0 : Math.floor(transport.maxPayloadBytes / COPIES_IN_A_FRAME);
   }
 
-  /** Where to publish frames to a subject that many go to. */
-  outlet(subject: string): Outlet {
+  /** Where to publish frames to a subject that many go to. Those of a session may be local. */
+  outlet(subject: string, session?: { readonly isLocal: boolean }): Outlet {
+    if (session?.isLocal === true && this.localSessions !== null) return this.localSessions.broker.route(subject);
     return this.options.transport.route?.(subject) ?? subject;
-  }
-
-  /** As `outlet`, for the frames of a session, which may be local. */
-  sessionOutlet(subject: string, { isLocal }: { readonly isLocal: boolean }): Outlet {
-    return isLocal && this.localSessions !== null ? this.localSessions.route(subject) : this.outlet(subject);
   }
 
   /**

@@ -13,27 +13,20 @@
 import type { Clock } from "../../../base/time/clock.js";
 import { memoryTransport } from "../../transport/memory.js";
 import { isOwn } from "../../transport/own-transports.js";
-import type { LetterListener, Route, Subscription, Transport } from "../../transport/transport.js";
+import type { Transport } from "../../transport/transport.js";
 import { SignTimers } from "./sign-timers.js";
 
 export class LocalSessions {
   readonly signTimers: SignTimers;
   /** One of the nodes has had an `onOrphaned` with which calls wait in an outage (LSC7). */
   mayHoldCalls = false;
-  readonly #broker: Required<Pick<Transport, "route" | "collect">>;
+  /** Carries their frames. */
+  readonly broker: Required<Pick<Transport, "route" | "collect">>;
 
   constructor(clock: Clock) {
     // Senders check sizes against the server's limit, which can change.
-    this.#broker = memoryTransport({ clock, maxPayloadBytes: Number.MAX_SAFE_INTEGER }) as Required<Transport>;
+    this.broker = memoryTransport({ clock, maxPayloadBytes: Number.MAX_SAFE_INTEGER }) as Required<Transport>;
     this.signTimers = new SignTimers(clock);
-  }
-
-  route(subject: string): Route {
-    return this.#broker.route(subject);
-  }
-
-  listen(subject: string, listener: LetterListener): Subscription {
-    return this.#broker.collect(subject, listener);
   }
 }
 

@@ -1,10 +1,12 @@
 /** Answers a question that has `withCrash` from the kept evidence. Any other question gets what it got from 0.11.0. */
 import { propertyOf } from "../../../../base/mishaps.js";
 import type { OutgoingCall } from "../../../calls/call-entry.js";
-import { decodeEvidence, evidenceOfAbsent, keptEvidence, type KeptEvidence } from "../../../crash/evidence-store.js";
+import { decodeEvidence, keptEvidence, type KeptEvidence } from "../../../crash/evidence-store.js";
 import { type CrashedRun, crashingStepOf, type Evidence } from "../../../crash/evidence.js";
 import { sendableText } from "../../../protocol/fields.js";
+import { parentPath } from "../../../protocol/path.js";
 import { decodeOrNull, encodePayload } from "../../../protocol/payload.js";
+import { nodesAt } from "../../../transport/thread-nodes.js";
 import type { NodeCore } from "../../core/core.js";
 import { fittingLast } from "../../operating/fitting.js";
 import { isEvidenceOf } from "./crash-reports.js";
@@ -40,6 +42,15 @@ export function answerForCrashed(
   if (kept === undefined || propertyOf(question, "withCrash") !== true) return null;
   const detail = detailOfCrashed(core, kept, question as DetailQuestion, absence);
   return encodePayload(detail, "result").length <= core.maxBodyBytes() ? detail : null;
+}
+
+function evidenceOfAbsent(core: NodeCore, descendant: string): KeptEvidence | undefined {
+  const kept = keptEvidence(core.options.transport, descendant);
+  if (kept?.explainsAbsence !== true) return undefined;
+  for (let path: string | null = descendant; path !== null && path !== core.path; path = parentPath(path)) {
+    if (nodesAt(core, path).some(({ options }) => options.authorize !== null)) return undefined; // EVS4
+  }
+  return kept;
 }
 
 /** Describes a machine that is not there as it was at its crash. */
