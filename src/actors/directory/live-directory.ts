@@ -16,9 +16,8 @@ import { endSubject } from "../../tree/protocol/subjects.js";
 import type { Caller } from "../../tree/node/caller/caller.js";
 import type { Children } from "../../tree/node/children/children.js";
 import type { OpenLink } from "../../tree/node/children/pool-entrance.js";
-import type { NodeCore } from "../../tree/node/core/core.js";
+import type { ExpectedReplicas, NodeCore } from "../../tree/node/core/core.js";
 import { deathEvidenceOf } from "../../tree/node/core/death-evidence.js";
-import { type ExpectedReplicas, onExpectedReplicas } from "../../tree/node/core/expected-replicas.js";
 import { noteLateness } from "../../tree/node/core/outages.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import {
@@ -95,7 +94,8 @@ class LiveDirectory implements ListedReplicaPort {
     this.core = core;
     this.caller = caller;
     this.#incompleteUntilMs = core.now() + rebuildMsOf(core);
-    onExpectedReplicas(core, (expected) => this.#expect(expected));
+    core.onExpectedReplicas = (expected) => this.#expect(expected);
+    if (core.expectedReplicas !== null) this.#expect(core.expectedReplicas);
     const forget = deathEvidenceOf(core)?.listen(({ path, evidence }) => {
       if (evidence !== "exited") return; // EV3
       const replica = this.#replicas.get(path);

@@ -7,7 +7,6 @@ import { liveKind, sendToActor } from "../../../src/app.js";
 import { type Clock, createNode, machineAt, type Node, sendToNode, type StartContext } from "../../../src/index.js";
 import type { NodeCore } from "../../../src/tree/node/core/core.js";
 import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
-import { expectReplicas } from "../../../src/tree/node/core/expected-replicas.js";
 import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
 
@@ -70,7 +69,7 @@ async function crashOven(): Promise<void> {
 
 beforeAll(async () => {
   // Otherwise the root lists no live actors for a part of its patient `deadMs`.
-  expectReplicas(coreOf(stage.node("shop")) as NodeCore, []);
+  (coreOf(stage.node("shop")) as NodeCore).expectReplicas([]);
   const children = Object.entries({ waiter, kitchen, oven }).map(([id, machine]) => ({ id, machine }));
   const supervision = { childIntensity: 1, cooldownMs: 600_000, backoff: { baseMs: 20 } };
   const bar = await startSupervisor("bar", { children, supervision, revealPayloads: true });

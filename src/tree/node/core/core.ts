@@ -74,6 +74,12 @@ export interface Tap {
 /** The detector of all links within a thread, by which nobody is judged. */
 export const UNJUDGED: Detector = createDetector(0, 0);
 
+/** The replicas that a new root finds in its log, and from when on it waits for their reports. */
+export interface ExpectedReplicas {
+  readonly paths: readonly string[];
+  readonly sinceMs: number;
+}
+
 /** A subject, or the route that a transport has for it. */
 export type Outlet = Route | string;
 
@@ -120,6 +126,9 @@ export class NodeCore {
   disconnectedAtMs: number | null = null;
   /** When a root's latest outage ended, for its directory of live actors (LD5). */
   reconnectedAtMs: number | undefined;
+  /** Null until `expectReplicas`, which also calls the listener. */
+  expectedReplicas: ExpectedReplicas | null = null;
+  onExpectedReplicas: ((expected: ExpectedReplicas) => void) | null = null;
   /** The node leaves: a neighbour that is not there is not waited for any more. */
   isLeaving = false;
   /** Its machine has crashed, and the node will fail and end once the last answers are out. */
@@ -220,6 +229,15 @@ export class NodeCore {
     const { repeats } = defaultLogOf(this.options);
     if (repeats === null || repeats.admit("user.failed", safeLine(`${where}: ${textOf(thrown)}`)))
       surface(thrown, where);
+  }
+
+  /**
+   * Without this call, a new root waits for all of the time that replicas have to reach it. That time begins after
+   * `savedMs`, so that an election which a suspicion has shortened takes no live actors from a living replica (EV1).
+   */
+  expectReplicas(paths: readonly string[], savedMs = 0): void {
+    this.expectedReplicas = { paths, sinceMs: this.now() + savedMs };
+    this.onExpectedReplicas?.(this.expectedReplicas);
   }
 
   addLimit(limit: { readonly lowest: number }): void {
