@@ -38,7 +38,7 @@ import { isPort } from "./port.js";
 import type { RootStep } from "./root-step.js";
 import { SystemIds } from "./system-ids.js";
 
-export interface SystemOptions extends LoopLimits {
+export interface SystemOptions extends Partial<LoopLimits> {
   readonly machine: AnyStateMachine;
   readonly input: unknown;
   readonly systemId?: string | undefined;

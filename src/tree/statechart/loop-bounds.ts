@@ -12,6 +12,8 @@ export interface LoopLimits {
   readonly maxChainedEvents: number;
 }
 
+export const DEFAULT_LIMITS: LoopLimits = { maxIterations: 10_000, maxChainedEvents: 100_000 };
+
 /** Older versions of XState do not declare this option. */
 interface LimitedConfig {
   readonly options?: { readonly maxIterations?: number };
@@ -25,20 +27,20 @@ export class EndlessLoopError extends Error {
 export class LoopBounds {
   /** A chain of events was too long. The actors may then process only their stop. */
   isHalted = false;
-  readonly #limits: LoopLimits;
+  readonly #limits: Partial<LoopLimits>;
   /** The actor whose event has begun the present chain. The others process their events within its own. */
   #first: unknown = null;
   #chainedEvents = 0;
   /** Of the innermost step: an action may make another actor take a step. */
   #step: { microsteps: number; readonly limit: number } | null = null;
 
-  constructor(limits: LoopLimits) {
+  constructor(limits: Partial<LoopLimits>) {
     this.#limits = limits;
   }
 
   /** Call this before an actor processes an event. Returns an error once, if the chain of events is too long. */
   countEvent(actor: AnyActorRef): EndlessLoopError | null {
-    const { maxChainedEvents } = this.#limits;
+    const { maxChainedEvents = DEFAULT_LIMITS.maxChainedEvents } = this.#limits;
     if (this.isHalted) return null;
     this.#first ??= actor;
     if (++this.#chainedEvents <= maxChainedEvents) return null;
@@ -51,7 +53,7 @@ export class LoopBounds {
   step<Result>(logic: AnyActorLogic, microsteps: 0 | 1, run: () => Result): Result {
     const outer = this.#step;
     const own = isMachine(logic) ? (logic.config as LimitedConfig).options?.maxIterations : undefined;
-    this.#step = { microsteps, limit: own ?? this.#limits.maxIterations };
+    this.#step = { microsteps, limit: own ?? this.#limits.maxIterations ?? DEFAULT_LIMITS.maxIterations };
     try {
       return run();
     } finally {
