@@ -49,11 +49,6 @@ export class Addressees {
     return child;
   }
 
-  /** The records in `next` whose ids are free. A stopping record keeps its id until it is gone. */
-  declarable(): readonly Addressee[] {
-    return [...this.next.values()].filter(({ id }) => !this.declared.has(id));
-  }
-
   markDeclared(child: Addressee): void {
     this.next.delete(child.id);
     this.declared.set(child.id, child);

@@ -94,7 +94,7 @@ export class ListedChildren {
       for (const entry of list.entries.values()) wanted.add(records.confirm(entry));
       this.#endOthers(wanted, result);
     }
-    const due = records.declarable().filter(({ id }) => list.entries.has(id));
+    const due = [...records.next.values()].filter(({ id }) => list.entries.has(id) && !records.declared.has(id));
     const rejections = due.flatMap((child) => this.#declare(child));
     if (hasChanged || due.length > 0) supervision.firstStarts.sort(list.entries.keys());
     supervision.startHeld();
