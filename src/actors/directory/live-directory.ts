@@ -18,7 +18,6 @@ import type { Children } from "../../tree/node/children/children.js";
 import type { OpenLink } from "../../tree/node/children/pool-entrance.js";
 import type { ExpectedReplicas, NodeCore } from "../../tree/node/core/core.js";
 import { deathEvidenceOf } from "../../tree/node/core/death-evidence.js";
-import { noteLateness } from "../../tree/node/core/outages.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import {
   FIND_LIVE,
@@ -71,7 +70,7 @@ export function liveDirectoryHandler(root: Root, name: string): PreparedHandler 
 export function answerLive(root: Root, name: string, input: unknown, caller: string | null): unknown {
   const directory = directories.get(root.core) ?? new LiveDirectory(root);
   directories.set(root.core, directory);
-  noteLateness(root.core, root.pulse.latenessMs(root.core.now()));
+  root.core.noteLateness(root.pulse.latenessMs(root.core.now()));
   if (name === FIND_LIVE) return directory.find(toLiveQuestion(input));
   if (caller === null) throw new InvalidInput("a node between the replica and the root is too old to name the caller");
   return directory.report(caller, toLiveReport(input));

@@ -1,7 +1,6 @@
 /** What a node does when its transport is cut off from the server, or is back. */
 import type { Subscription } from "../transport/transport.js";
 import type { NodeCore } from "./core/core.js";
-import { noteReconnection } from "./core/outages.js";
 import { isFirstToLogConnection } from "./core/process-lines.js";
 import { witnessRootConnection } from "./operating/witness.js";
 import type { NodeParts } from "./node-parts.js";
@@ -20,8 +19,8 @@ export function followTransport(node: NodeParts): Subscription {
 function connectionChanged(node: NodeParts, connected: boolean): void {
   const { core } = node;
   core.disconnectedAtMs = connected ? null : (core.disconnectedAtMs ?? core.now());
-  if (connected) noteReconnection(core);
-  else core.probeTransport();
+  if (!connected) core.probeTransport();
+  else if (core.parentPath === null) core.reconnectedAtMs = core.now();
   tell(node, connected);
   // A node with only local sessions has missed nothing, and would take minutes to lower its score again.
   if (node.uplink?.isLocal !== true || !node.children.areLocal) core.troubled();

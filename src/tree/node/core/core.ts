@@ -43,6 +43,9 @@ const NO_BYTES = new Uint8Array(0);
 /** Sender and reason pairs that were logged; beyond that drops are only counted. */
 const LOGGED_DROPS_MAX = 1_000;
 
+/** A longer stall of the root may have outlasted the wait of a `start`. */
+const STALL_MAX_MS = 1_000;
+
 /** What restarts of peers bring about by themselves. */
 const ORDINARY_DROPS: ReadonlySet<string> = new Set([
   "no session",
@@ -73,6 +76,13 @@ export interface Tap {
 
 /** The detector of all links within a thread, by which nobody is judged. */
 export const UNJUDGED: Detector = createDetector(0, 0);
+
+/** The replica of a root that was replaced without having resigned. */
+export interface FormerRoot {
+  readonly path: string;
+  /** For how long no root had answered it when its successor took over, in milliseconds. */
+  readonly silentMs: number;
+}
 
 /** The replicas that a new root finds in its log, and from when on it waits for their reports. */
 export interface ExpectedReplicas {
@@ -126,6 +136,7 @@ export class NodeCore {
   disconnectedAtMs: number | null = null;
   /** When a root's latest outage ended, for its directory of live actors (LD5). */
   reconnectedAtMs: number | undefined;
+  formerRoot: (FormerRoot & { readonly replacedAtMs: number }) | null = null;
   /** Null until `expectReplicas`, which also calls the listener. */
   expectedReplicas: ExpectedReplicas | null = null;
   onExpectedReplicas: ((expected: ExpectedReplicas) => void) | null = null;
@@ -238,6 +249,11 @@ export class NodeCore {
   expectReplicas(paths: readonly string[], savedMs = 0): void {
     this.expectedReplicas = { paths, sinceMs: this.now() + savedMs };
     this.onExpectedReplicas?.(this.expectedReplicas);
+  }
+
+  /** Tells the node that its heartbeat is late. A root's long stall counts as an outage. */
+  noteLateness(latenessMs: number): void {
+    if (latenessMs > STALL_MAX_MS && this.parentPath === null) this.reconnectedAtMs = this.now();
   }
 
   addLimit(limit: { readonly lowest: number }): void {

@@ -15,7 +15,7 @@
 import { sleep } from "../../../base/async/sleep.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Transport } from "../../transport/transport.js";
-import type { NodeCore } from "./core.js";
+import type { FormerRoot, NodeCore } from "./core.js";
 
 /** What the storage knows about a replica that may have died. */
 export interface Suspect {
@@ -39,13 +39,6 @@ export interface DeathEvidencePort {
   isSilent(path: string, timeoutMs: number): Promise<boolean>;
 }
 
-/** The replica of a root that was replaced without having resigned. */
-export interface FormerRoot {
-  readonly path: string;
-  /** For how long no root had answered it when its successor took over, in milliseconds. */
-  readonly silentMs: number;
-}
-
 /** The shortest time between two lookups, and how long the result of one holds, in milliseconds. */
 const LOOKUP_GAP_MS = 200;
 const FRESH_MS = 1_000;
@@ -54,21 +47,16 @@ const GRACE_SHARE = 0.04;
 const GRACE_MIN_MS = 400;
 
 const byTransport = new WeakMap<Transport, DeathEvidence>();
-const formerRoots = new WeakMap<NodeCore, FormerRoot & { readonly replacedAtMs: number }>();
 
 /** Undefined unless the node belongs to a replica whose storage can name suspects. */
 export function deathEvidenceOf(core: NodeCore): DeathEvidence | undefined {
   return byTransport.get(core.options.transport);
 }
 
-export function setFormerRoot(root: NodeCore, former: FormerRoot): void {
-  formerRoots.set(root, { ...former, replacedAtMs: root.now() });
-}
-
 /** Returns the replica that this root has replaced within the last `leaseMs`, if any (EV2). */
 export function formerRootOf(root: NodeCore, leaseMs: number): FormerRoot | undefined {
-  const former = formerRoots.get(root);
-  return former !== undefined && root.now() - former.replacedAtMs < leaseMs ? former : undefined;
+  const former = root.formerRoot;
+  return former !== null && root.now() - former.replacedAtMs < leaseMs ? former : undefined;
 }
 
 export class DeathEvidence {

@@ -9,17 +9,15 @@ import type { OperatedNode } from "../../operating/operated-node.js";
 import { historyOf } from "./history.js";
 import type { FollowAnswer } from "./operations.js";
 
-const lastViews = new WeakMap<ChildLink, Uint8Array>();
-
 /** Keeps the last view of the child's machine once the child has ended, unless that view cannot be sent. */
 export function keepLastView(parent: OperatedNode, link: ChildLink, child: StartableNode): void {
   const core = coreOf(child);
   const history = core && historyOf(core);
-  lastViews.delete(link);
+  link.lastView = undefined;
   const keep = (): void => {
     // A child that ends with its parent never counts as gone, so nobody is given its view.
     if (parent.core.isLeaving && parent.owned.owns(link.id)) return;
-    if (history?.latest) lastViews.set(link, encodeKept(history.sendable(history.latest), "view"));
+    if (history?.latest) link.lastView = encodeKept(history.sendable(history.latest), "view");
   };
   child.ended.then(keep).catch(() => {});
 }
@@ -29,7 +27,7 @@ export function answerForAbsent({ owned, coordinator }: OperatedNode, link: Chil
   const isLeftDown = child?.state === "stopped" && child.terminated;
   // While the parent itself starts or recovers, a stopped child may only be waiting for its turn.
   const isGone = isLeftDown && child.generation > 0 && coordinator.isAvailable;
-  const kept = isGone ? lastViews.get(link) : undefined;
+  const kept = isGone ? link.lastView : undefined;
   const views = kept === undefined ? [] : [decodePayload(kept, "view") as MachineView];
   return { boot: "", after: 0, views, absence: { why: sendableText(link.absence), isGone } };
 }
