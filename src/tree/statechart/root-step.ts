@@ -7,6 +7,8 @@ import type { Sender } from "./step-marks.js";
 
 export class RootStep {
   readonly event: AnyEventObject;
+  /** The event comes from a timer or an actor, and not from a caller. */
+  readonly isOwn: boolean;
   sender: Sender | null;
   /** Null for a step that cannot be rejected. */
   held: HeldStep | null;
@@ -15,17 +17,11 @@ export class RootStep {
   /** Which code has failed, for the crash report. XState itself reports only what was thrown. */
   thrownBy: CrashCause["thrownBy"] | null = null;
 
-  constructor(event: AnyEventObject, sender: Sender | null, held: HeldStep | null) {
+  constructor(event: AnyEventObject, caller?: Pick<RootStep, "sender" | "held">) {
     this.event = event;
-    this.sender = sender;
-    this.held = held;
-  }
-
-  /** For the event of a timer or an actor. No caller waits for it, so it counts as handled. */
-  static own(event: AnyEventObject): RootStep {
-    const step = new RootStep(event, null, null);
-    step.isHandled = true;
-    return step;
+    this.isOwn = caller === undefined;
+    this.sender = caller?.sender ?? null;
+    this.held = caller?.held ?? null;
   }
 
   /** Returns the next snapshot, or `before` if the step is rejected. */
