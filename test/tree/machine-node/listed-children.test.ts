@@ -95,6 +95,14 @@ describe("an event", () => {
     expect(logged("machine.dropped")).toHaveLength(1);
   });
 
+  it("reaches a child of startChild that has its entry's id, even after the entry has gone", async () => {
+    const { hq, lives, list, steps } = await lister();
+    void hq.startChild({ id: "a", args: "slow" });
+    await steps([{ context: { list: round("1") }, ...PING }], 100);
+    await list([]);
+    expect(lives).toEqual(["start slow", "ping slow"]);
+  });
+
   it("draws one warning if its target names both the root and a child", async () => {
     const { list, steps, logged } = await lister();
     await steps([{ ...PING, to: "top" }]);

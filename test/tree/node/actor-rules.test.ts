@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
 import { whySendDenied } from "../../../src/tree/node/routing/actor-rules.js";
+import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
 import { World } from "./kit.js";
 
 test("a rule for actors still decides after a second copy of its node has ended", async () => {
@@ -16,5 +16,5 @@ test("a rule for actors still decides after a second copy of its node has ended"
   const plugin = world.node({ process, path: "shop.plugins.mail" });
   await plugin.start();
 
-  expect(whySendDenied(coreOf(plugin)!, coreOf(shop)!, "send")).toContain("shop.plugins");
+  expect(whySendDenied(runtimeOf(plugin).core, runtimeOf(shop).core, "send")).toContain("shop.plugins");
 });

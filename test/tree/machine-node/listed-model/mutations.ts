@@ -12,8 +12,8 @@ const LISTED_CHILDREN = "src/tree/node/machine/listed/listed-children.ts";
 export const LISTED_MUTATIONS: readonly Mutation[] = [
   known("declared-in-slices", "only fifty new entries become children at once", {
     file: LISTED_CHILDREN,
-    find: "due.flatMap((child) => this.#declare(child));",
-    replace: `due.slice(0, 50).flatMap((child) => this.#declare(child));
+    find: "due.flatMap((child) => records.declare(child));",
+    replace: `due.slice(0, 50).flatMap((child) => records.declare(child));
     if (due.length > 50) this.#schedule();`,
   }),
   known("null-is-empty", "an unknown list stops the children", {
@@ -42,7 +42,7 @@ export const LISTED_MUTATIONS: readonly Mutation[] = [
     replace: "call.sink.settle(rejectionOf(core, call, childId), call.id);",
   }),
   known("no-last-second", "a started child that leaves the list is stopped before it has its events", {
-    file: LISTED_CHILDREN,
+    file: "src/tree/node/machine/listed/addressees.ts",
     find: "const LAST_EVENTS_MS = 1_000;",
     replace: "const LAST_EVENTS_MS = 0;",
   }),

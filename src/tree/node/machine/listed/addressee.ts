@@ -12,12 +12,13 @@ import type { ListedChild } from "../options.js";
 
 /**
  * - `next`: it is declared at the end of this event-loop iteration, or once its predecessor has gone.
+ * - `rejected`: the supervisor has not taken it, and is asked again. What is sent to it goes to any child with its id.
  * - `declared`: it is its supervisor's.
  * - `removed`: it has ended, and a step of this iteration has not listed it.
  * - `stopping`: it gets its last events, and is then terminated.
  * - `gone`: it has ended, or will never start.
  */
-type Phase = "next" | "declared" | "removed" | "stopping" | "gone";
+type Phase = "next" | "rejected" | "declared" | "removed" | "stopping" | "gone";
 
 export class Waiters {
   #waiters: Set<() => void> | null = null;
@@ -48,8 +49,6 @@ export class Addressee extends Waiters {
   phase: Phase = "next";
   /** The plan of its declaration, which tells it from a later child of `startChild` with the same id. */
   plan: unknown = null;
-  /** It stands in `next` for an entry that the supervisor has rejected, and is offered again at each change. */
-  isRejected = false;
   /** A link without a session, in which calls wait while it is `next`. */
   mailbox: ChildLink | null = null;
   /** The events that wait for it or for its descendants. */

@@ -1,17 +1,22 @@
 /**
  * The table of a list's records, each an `Addressee`, and their changes of phase. An entry finds its record by its id and
- * its `args`.
+ * its `args`. To _declare_ a record is to hand its child to the node's supervisor, which then starts and restarts it.
  *
+ * LCH3. A child that leaves the list or is replaced first gets the events that wait for it, for up to a second.
+ *       One that has not started never does.
  * LCH5. Until a child starts, a new copy of a function in its `args` makes no new record. Otherwise an inline
  *       callback would drop all events of a burst but the last. The child starts with the latest copy.
  */
+import { waitUntil } from "../../ending/shutdown.js";
 import type { NodeRuntime } from "../../runtime.js";
 import type { ListedChild } from "../options.js";
-import { Addressee } from "./addressee.js";
+import { Addressee, rejectWaitingCalls } from "./addressee.js";
 import { areEqual } from "./equal-args.js";
 
+const LAST_EVENTS_MS = 1_000;
+
 export class Addressees {
-  /** The records in the phase `next`, in the list's order. An id is in both maps while its child is being replaced. */
+  /** The records in the phases `next` and `rejected`, in the list's order. A replacement has its id in both maps. */
   readonly next = new Map<string, Addressee>();
   /** The records in the phases `declared`, `removed` and `stopping`. */
   readonly declared = new Map<string, Addressee>();
@@ -28,20 +33,24 @@ export class Addressees {
     return waiting !== undefined && this.isFor(waiting, entry) ? waiting : undefined;
   }
 
-  /** Makes a record in `next`. It replaces any other that waits there for the same id. */
   add(entry: ListedChild): Addressee {
-    const former = this.next.get(entry.id);
     const child = new Addressee(entry);
+    this.#queue(child);
+    return child;
+  }
+
+  /** Replaces any other record that waits for the same id. */
+  #queue(child: Addressee): void {
+    const former = this.next.get(child.id);
     this.next.set(child.id, child);
     if (former !== undefined) this.dismiss(former);
-    return child;
   }
 
   /** Returns the record for an entry of a followed list, which may be a new one. Call it in the list's order. */
   confirm(entry: ListedChild): Addressee {
     const child = this.find(entry) ?? this.add(entry);
     if (!this.isUnstarted(child)) return child;
-    if (child.phase === "next") {
+    if (this.next.get(child.id) === child) {
       this.next.delete(child.id);
       this.next.set(child.id, child);
     } else if (child.entry.args !== entry.args) this.#runtime.owned.setArgs(child.id, entry.args);
@@ -49,23 +58,48 @@ export class Addressees {
     return child;
   }
 
-  markDeclared(child: Addressee): void {
+  /** Returns the error if the supervisor rejects the entry, usually because a child of `startChild` has the id. */
+  declare(child: Addressee): readonly unknown[] {
+    const runtime = this.#runtime;
+    // Declaring an earlier record runs users' listeners, which may have replaced this one.
+    if (this.next.get(child.id) !== child) return [];
     this.next.delete(child.id);
     this.declared.set(child.id, child);
     child.phase = "declared";
+    try {
+      runtime.operations.startListed(child.entry);
+      child.plan = runtime.owned.supervision.spec(child.id)?.plan;
+      return [];
+    } catch (error) {
+      this.declared.delete(child.id);
+      this.#queue(child);
+      child.phase = "rejected";
+      return [error];
+    } finally {
+      child.emptyMailbox(runtime, runtime.children.get(child.id));
+    }
   }
 
-  /** The supervisor has rejected the entry. A new record in `next` stands for it, for which no event or call waits. */
-  markRejected({ id, entry }: Addressee): void {
-    this.declared.delete(id);
-    this.add(entry).isRejected = true;
+  /** Ends a declared record. Calls back when its id is free, which is at once if it has no child any more. */
+  async stop(child: Addressee, onGone: () => void): Promise<void> {
+    const { core, children, owned } = this.#runtime;
+    const { id } = child;
+    child.phase = "stopping";
+    const takesEvents = (): boolean => this.isOwnedByList(id) && children.get(id)?.hasFinished !== true;
+    const mayStop = (): boolean => child.eventCount === 0 || !takesEvents();
+    if (this.isUnstarted(child)) rejectWaitingCalls(this.#runtime, children.get(id));
+    else if (!mayStop()) await waitUntil(core, mayStop, core.now() + LAST_EVENTS_MS); // LCH3
+    if (this.isOwnedByList(id)) await owned.supervision.terminate(id);
+    this.dismiss(child);
+    onGone();
   }
 
   /** Ends a record that has no running child, frees its id, and rejects the calls that still wait for it. */
   dismiss(child: Addressee): void {
     if (this.next.get(child.id) === child) this.next.delete(child.id);
     if (this.declared.get(child.id) === child) this.declared.delete(child.id);
-    child.phase = "gone";
+    // What was sent to a rejected record is for another child, which stays.
+    if (child.phase !== "rejected") child.phase = "gone";
     child.emptyMailbox(this.#runtime);
   }
 
@@ -83,7 +117,7 @@ export class Addressees {
 
   /** The supervisor counts a child's starts as its `generation`. */
   isUnstarted({ id, phase }: Addressee): boolean {
-    if (phase === "next") return true;
+    if (phase === "next" || phase === "rejected") return true;
     return this.#runtime.owned.supervision.machine.get(id)?.generation === 0 && this.isOwnedByList(id);
   }
 

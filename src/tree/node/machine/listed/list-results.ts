@@ -1,10 +1,10 @@
 /**
  * Runs the user's function `machineOptions.children`.
  *
- * LRS1. It runs once for each snapshot. Args that never compare equal, such as a new function, would otherwise replace their
- *       child for ever, because each replacement runs the projections again. Only `repeat` runs it a second time.
+ * LRS1. Its result for a snapshot is kept. Args that never compare equal, such as a new function, would otherwise replace
+ *       their child for ever, because each replacement runs the projections again. Only `repeat` asks a second time.
  * LRS2. While the machine runs it gets no former snapshot, whose context may have changed.
- * LRS3. A final step can only cancel the starts of the list before it.
+ * LRS3. A finished machine keeps its list, without the children that have not started and that its final step has removed.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { list } from "../../../../base/option-checks.js";

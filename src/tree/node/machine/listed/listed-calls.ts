@@ -49,18 +49,18 @@ export class ListedCalls implements ChildListing {
     this.#port = port;
   }
 
-  /** The listed child for which an event or a call to this id is meant now. */
+  /** The listed child for which an event or a call to this id is meant now. A new entry gets its record here already. */
   addresseeOf(id: string): Addressee | undefined {
     if (id === "") return undefined;
     const { snapshot } = this.#port;
     if (snapshot === undefined || this.#runtime.phase !== "running") return this.#listed.records.declared.get(id);
-    return this.#recordOf(id, this.#listed.results.of(snapshot));
+    return this.#findOrAdd(id, this.#listed.results.of(snapshot));
   }
 
   /** `result` is a step's list, which need not have been followed yet. */
-  #recordOf(id: string, result: ListResult): Addressee | undefined {
+  #findOrAdd(id: string, result: ListResult): Addressee | undefined {
     const { list, records } = this.#listed;
-    if (records.next.get(id)?.isRejected === true) return undefined;
+    if (records.next.get(id)?.phase === "rejected") return undefined;
     const entry = list.find(id, result);
     // An unknown list may yet have a new entry. Otherwise the child of an earlier list takes what comes until it is gone.
     if (entry === undefined)
@@ -80,7 +80,7 @@ export class ListedCalls implements ChildListing {
 
   nextChange(id: string): Promise<void> | null {
     const result = this.#listed.results.of(this.#port.snapshot);
-    const child = this.#recordOf(id, result);
+    const child = this.#findOrAdd(id, result);
     const isSettled = child?.phase === "declared" && this.#listed.list.find(id, result) !== undefined;
     if (child === undefined || isSettled) return null;
     return new Promise((resolve) => child.wait(this.#runtime.core, CHANGE_WAIT_MS, resolve));

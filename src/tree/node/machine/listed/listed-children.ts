@@ -1,32 +1,28 @@
 /**
- * Makes a node's children follow the list that the user's function `machineOptions.children` returns. To _declare_ a child
- * is to hand it to the node's supervisor, which then starts and restarts it.
+ * Makes a node's children follow the list that the user's function `machineOptions.children` returns.
  *
- * Each entry `{ id, args }` of the list has one record, an `Addressee`, and an entry with other `args` gets a new one.
+ * Each entry `{ id, args }` of the list has one _record_ (addressees.ts), and an entry with other `args` gets a new one.
  * Once in an event-loop iteration, `follow` does three things:
- * 1. It gives each entry its record. A new one is in the phase `next`.
- * 2. It ends the other records: one in `next` at once, and a declared one by stopping its child.
- * 3. It declares the records in `next` whose ids are free. The others wait until their predecessors have stopped.
+ * 1. It gives each entry its record.
+ * 2. It ends the other records: a waiting one at once, and a declared one by stopping its child.
+ * 3. It _declares_ the waiting records to the supervisor, unless a predecessor that is still stopping has the id.
  *
  * LCH1. A bad entry is a problem of its own, and the other entries are started all the same.
  * LCH2. Steps 1 and 2 are left out if nothing has changed, so a step costs the same among any number of children.
- * LCH3. A child that leaves the list or is replaced first gets the events that wait for it, for up to a second.
- *       One that has not started never does.
+ * LCH6. While the function fails or returns null, its last list counts. During null, a record that an event or a call has
+ *       made since that list (listed-calls.ts) goes on waiting, because the next list may confirm it.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { textOf } from "../../../../base/mishaps.js";
-import { waitUntil } from "../../ending/shutdown.js";
 import type { NodeRuntime } from "../../runtime.js";
 import type { ProjectionOptions } from "../options.js";
-import { type Addressee, rejectWaitingCalls } from "./addressee.js";
+import type { Addressee } from "./addressee.js";
 import { Addressees } from "./addressees.js";
 import { EndedChildren } from "./ended-children.js";
 import { ListReader, type ListResult } from "./list-entries.js";
 import { ListResults } from "./list-results.js";
 import { RestingChildren } from "./resting-children.js";
 import { UnstableArgs } from "./unstable-args.js";
-
-const LAST_EVENTS_MS = 1_000;
 
 export class ListedChildren {
   readonly results: ListResults;
@@ -95,7 +91,7 @@ export class ListedChildren {
       this.#endOthers(wanted, result);
     }
     const due = [...records.next.values()].filter(({ id }) => list.entries.has(id) && !records.declared.has(id));
-    const rejections = due.flatMap((child) => this.#declare(child));
+    const rejections = due.flatMap((child) => records.declare(child));
     if (hasChanged || due.length > 0) supervision.firstStarts.sort(list.entries.keys());
     supervision.startHeld();
     return rejections;
@@ -104,14 +100,14 @@ export class ListedChildren {
   #endOthers(wanted: ReadonlySet<Addressee>, result: ListResult): void {
     const { list, records } = this;
     for (const child of Array.from(records.next.values())) {
-      // A step has listed this id and sent it something. A later step has returned null, which does not undo that.
-      const awaitsKnownList = result === "unknown" && !list.entries.has(child.id);
+      const awaitsKnownList = result === "unknown" && !list.entries.has(child.id); // LCH6
       if (!wanted.has(child) && !awaitsKnownList) records.dismiss(child);
     }
     for (const child of Array.from(records.declared.values())) {
       if (wanted.has(child) || child.phase === "stopping") continue;
       this.#warnIfArgsAreUnstable(child);
-      void this.#stop(child);
+      this.ended.ids.delete(child.id);
+      void records.stop(child, () => this.#stopped(child));
     }
   }
 
@@ -122,39 +118,9 @@ export class ListedChildren {
     this.#unstable.replaced(entry, successor.entry, () => this.results.repeat(id));
   }
 
-  /** Returns the error if the supervisor rejects the entry, usually because a child of `startChild` has the id. */
-  #declare(child: Addressee): readonly unknown[] {
-    const runtime = this.#runtime;
-    // Declaring an earlier record runs users' listeners, which may have replaced this one.
-    if (child.phase !== "next") return [];
-    this.records.markDeclared(child);
-    try {
-      runtime.operations.startListed(child.entry);
-      child.plan = runtime.owned.supervision.spec(child.id)?.plan;
-      return [];
-    } catch (error) {
-      this.records.markRejected(child);
-      return [error];
-    } finally {
-      // Either way, the calls that have waited go to the child that now has the id.
-      child.emptyMailbox(runtime, runtime.children.get(child.id));
-    }
-  }
-
-  /** Ends a declared child, and then lets `follow` declare its successor. */
-  async #stop(child: Addressee): Promise<void> {
-    const { core, children, owned } = this.#runtime;
-    const { records } = this;
-    const { id } = child;
-    child.phase = "stopping";
-    this.ended.ids.delete(id);
-    const takesEvents = (): boolean => records.isOwnedByList(id) && children.get(id)?.hasFinished !== true;
-    const mayStop = (): boolean => child.eventCount === 0 || !takesEvents();
-    if (records.isUnstarted(child)) rejectWaitingCalls(this.#runtime, children.get(id));
-    else if (!mayStop()) await waitUntil(core, mayStop, core.now() + LAST_EVENTS_MS); // LCH3
-    if (records.isOwnedByList(id)) await owned.supervision.terminate(id);
+  /** The next `follow` declares its successor, if it has one. */
+  #stopped({ id }: Addressee): void {
     if (!this.list.entries.has(id)) this.#unstable.forget(id);
-    records.dismiss(child);
     this.#schedule();
   }
 }
