@@ -28,14 +28,14 @@ import { userCodeObserver } from "../../base/user-code-observer.js";
 import { type AbortCode, abortPromise } from "./abort.js";
 import { ActorTimers } from "./actor-timers.js";
 import { ChildContexts } from "./child-contexts.js";
-import { ACTION_FAILED, type CrashCause, sendsNoEvent } from "./crash-cause.js";
+import { ACTION_FAILED, type CrashCause } from "./crash-cause.js";
 import { type AnySnapshot, guardLogicOf, hasActions, OWNER, type SystemOwner } from "./guarded-logic.js";
 import { type Step, STOP, STOP_CHILD } from "./held-step.js";
 import { surround } from "./host.js";
 import { lendParent } from "./lent-parent.js";
 import { LoopBounds, type LoopLimits } from "./loop-bounds.js";
 import { isPort } from "./port.js";
-import type { RootStep } from "./root-step.js";
+import type { ActionArguments, RootStep } from "./root-step.js";
 import { SystemIds } from "./system-ids.js";
 
 export interface SystemOptions extends Partial<LoopLimits> {
@@ -60,8 +60,6 @@ export interface SystemPort {
   causeNow(thrownBy: CrashCause["thrownBy"]): CrashCause;
   crash(thrown: unknown, cause: CrashCause): void;
 }
-
-type ActionArguments = Parameters<NonNullable<ExecutableActionObject["exec"]>>;
 
 export class GuardedSystem implements SystemOwner {
   readonly root: AnyActor;
@@ -117,22 +115,17 @@ export class GuardedSystem implements SystemOwner {
 
   #runStep(logic: AnyActorLogic, before: AnySnapshot, event: AnyEventObject, scope: AnyActorScope): AnySnapshot {
     const actor = scope.self;
-    const isStop = event.type === STOP.type;
-    if (!isStop && !this.#admitsEvent(actor)) return before;
-    if (isStop && before.status === "active") this.#abortPromise(actor);
+    if (event.type !== STOP.type) {
+      const loop = this.#bounds.countEvent(actor);
+      if (loop !== null) this.#port.crash(loop, this.#port.causeNow("other")); // GSY1
+      if (this.#bounds.isHalted) return before;
+    } else if (before.status === "active") this.#abortPromise(actor);
     try {
       return this.#bounds.step(logic, 0, () => logic.transition(before, event, scope) as AnySnapshot);
     } catch (thrown) {
       this.#bounds.rest(actor);
       throw thrown;
     }
-  }
-
-  /** Counts the event, and returns false once its chain has proved endless (GSY1). */
-  #admitsEvent(actor: AnyActorRef): boolean {
-    const loop = this.#bounds.countEvent(actor);
-    if (loop !== null) this.#port.crash(loop, this.#port.causeNow("other"));
-    return !this.#bounds.isHalted;
   }
 
   #abortPromise(actor: AnyActorRef): void {
@@ -154,16 +147,9 @@ export class GuardedSystem implements SystemOwner {
     return { ...action, exec: (info, params) => this.#runAction(actor === this.root, action, info, params) };
   }
 
-  #runAction(isOfRoot: boolean, { type, exec }: ExecutableActionObject, ...args: ActionArguments): void {
-    let result: unknown;
-    // XState fails on such a send only after the step, but the step has computed it.
-    if (isOfRoot && sendsNoEvent(type, args[1])) this.#port.step.blame("step");
-    try {
-      result = exec?.(...args);
-    } catch (thrown) {
-      if (isOfRoot) this.#port.step.blame(type.startsWith("xstate.") ? "other" : "action");
-      throw thrown;
-    }
+  #runAction(isOfRoot: boolean, action: ExecutableActionObject, ...args: ActionArguments): void {
+    const { exec } = action;
+    const result: unknown = isOfRoot ? this.#port.step.runAction(action, args) : exec?.(...args);
     if (typeof propertyOf(result, "then") !== "function") return;
     const cause = { ...this.#port.causeNow(isOfRoot ? "action" : "other"), isLate: true };
     const work = Promise.resolve(result).catch((error: unknown) => this.#port.crash(error, cause)); // GSY3

@@ -1,9 +1,17 @@
 /** What is known about one step of a `PlainActor`'s root actor. XState tells it piece by piece, through several callbacks. */
-import type { AnyActorScope, AnyEventObject, AnyMachineSnapshot, AnyTransitionDefinition } from "xstate";
-import type { CrashCause } from "./crash-cause.js";
+import type {
+  AnyActorScope,
+  AnyEventObject,
+  AnyMachineSnapshot,
+  AnyTransitionDefinition,
+  ExecutableActionObject,
+} from "xstate";
+import { type CrashCause, sendsNoEvent } from "./crash-cause.js";
 import { hasEffect } from "./has-effect.js";
 import type { HeldStep, Step } from "./held-step.js";
 import type { Sender } from "./step-marks.js";
+
+export type ActionArguments = Parameters<NonNullable<ExecutableActionObject["exec"]>>;
 
 export class RootStep {
   readonly event: AnyEventObject;
@@ -33,6 +41,17 @@ export class RootStep {
       return after;
     } catch (thrown) {
       this.blame("step");
+      throw thrown;
+    }
+  }
+
+  runAction({ type, exec }: ExecutableActionObject, [info, params]: ActionArguments): unknown {
+    // XState throws for such a send only after the step, although the step has computed the missing event.
+    if (sendsNoEvent(type, params)) this.blame("step");
+    try {
+      return exec?.(info, params);
+    } catch (thrown) {
+      this.blame(type.startsWith("xstate.") ? "other" : "action");
       throw thrown;
     }
   }
