@@ -9,7 +9,6 @@
  * LCA3. While the list is not known, no id is unknown. Idempotent calls wait for the list in one link.
  */
 import type { AnyMachineSnapshot } from "xstate";
-import { runDetached } from "../../../../base/async-context.js";
 import type { OutgoingCall } from "../../../calls/call-entry.js";
 import { type CallSink, refused } from "../../../calls/call.js";
 import { CLIENTS_ID } from "../../../protocol/client-path.js";
@@ -25,10 +24,11 @@ import type { ListedChildren } from "./listed-children.js";
 /** The longest wait for a change of a listed child before it is looked at again, in milliseconds. */
 const CHANGE_WAIT_MS = 1_000;
 
-interface ListedCallsPort {
-  /** The machine's present one. Undefined while no machine runs. */
-  readonly snapshot: AnyMachineSnapshot | undefined;
-  flush(): void;
+/** The part of a `MachineHost` that its projections need. */
+export interface ProjectionsPort {
+  readonly runtime: NodeRuntime;
+  /** While the effects of a step run, its snapshot is newer than the last one that was reported. */
+  readonly actor: { readonly snapshot: AnyMachineSnapshot } | null;
 }
 
 export class ListedCalls implements ChildListing {
@@ -36,15 +36,17 @@ export class ListedCalls implements ChildListing {
   readonly listWaiters = new Waiters();
   /** Each is called once, when a known list has next been followed. */
   readonly onNextList = new Set<() => void>();
+  readonly flush: () => void;
   readonly #runtime: NodeRuntime;
   readonly #listed: ListedChildren;
-  readonly #port: ListedCallsPort;
+  readonly #port: ProjectionsPort;
   #awaitingList: ChildLink | null = null;
   /** The node's own calls that are submitted again after `OVERLOADED`. */
   readonly #waitingForRoom = new WeakMap<OutgoingCall, Addressee>();
 
-  constructor(runtime: NodeRuntime, listed: ListedChildren, port: ListedCallsPort) {
-    this.#runtime = runtime;
+  constructor(port: ProjectionsPort, listed: ListedChildren, flush: () => void) {
+    this.flush = flush;
+    this.#runtime = port.runtime;
     this.#listed = listed;
     this.#port = port;
   }
@@ -52,7 +54,7 @@ export class ListedCalls implements ChildListing {
   /** The listed child for which an event or a call to this id is meant now. A new entry gets its record here already. */
   addresseeOf(id: string): Addressee | undefined {
     if (id === "") return undefined;
-    const { snapshot } = this.#port;
+    const snapshot = this.#port.actor?.snapshot;
     if (snapshot === undefined || this.#runtime.phase !== "running") return this.#listed.records.declared.get(id);
     return this.#findOrAdd(id, this.#listed.results.of(snapshot));
   }
@@ -73,13 +75,13 @@ export class ListedCalls implements ChildListing {
 
   /** False while the user's function returns null, and before the machine has started. */
   get #isListKnown(): boolean {
-    const { snapshot } = this.#port;
+    const snapshot = this.#port.actor?.snapshot;
     if (this.#runtime.phase !== "running" || snapshot?.status === "done") return true;
     return snapshot !== undefined && this.#listed.results.of(snapshot) !== "unknown";
   }
 
   nextChange(id: string): Promise<void> | null {
-    const result = this.#listed.results.of(this.#port.snapshot);
+    const result = this.#listed.results.of(this.#port.actor?.snapshot);
     const child = this.#findOrAdd(id, result);
     const isSettled = child?.phase === "declared" && this.#listed.list.find(id, result) !== undefined;
     if (child === undefined || isSettled) return null;
@@ -88,10 +90,6 @@ export class ListedCalls implements ChildListing {
 
   ending(path: string): void {
     this.#listed.ended.add(pathBelow(this.#runtime.core.path, path) ?? "");
-  }
-
-  flush(): void {
-    runDetached(() => this.#port.flush());
   }
 
   take(call: OutgoingCall, target: string): boolean {
