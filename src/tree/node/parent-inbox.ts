@@ -136,6 +136,10 @@ export class ParentInbox implements UplinkPort {
     return this.#port.work.isBusy;
   }
 
+  credit(): number {
+    return this.#port.work.credit;
+  }
+
   #synced(message: SyncFull): void {
     const { leaseChain } = this.#port;
     if (this.#held === null && leaseChain.permitsDocument()) return this.#takeDocument(message);
