@@ -115,11 +115,13 @@ export class GuardedSystem implements SystemOwner {
 
   #runStep(logic: AnyActorLogic, before: AnySnapshot, event: AnyEventObject, scope: AnyActorScope): AnySnapshot {
     const actor = scope.self;
-    if (event.type !== STOP.type) {
+    const isStop = event.type === STOP.type;
+    if (isStop && before.status === "active") this.#abortPromise(actor);
+    if (!isStop) {
       const loop = this.#bounds.countEvent(actor);
       if (loop !== null) this.#port.crash(loop, this.#port.causeNow("other")); // GSY1
       if (this.#bounds.isHalted) return before;
-    } else if (before.status === "active") this.#abortPromise(actor);
+    }
     try {
       return this.#bounds.step(logic, 0, () => logic.transition(before, event, scope) as AnySnapshot);
     } catch (thrown) {

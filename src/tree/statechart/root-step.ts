@@ -46,7 +46,7 @@ export class RootStep {
   }
 
   runAction({ type, exec }: ExecutableActionObject, [info, params]: ActionArguments): unknown {
-    // XState throws for such a send only after the step, although the step has computed the missing event.
+    // XState throws for such a send only later. The fault is the step's, whose function has returned no event.
     if (sendsNoEvent(type, params)) this.blame("step");
     try {
       return exec?.(info, params);

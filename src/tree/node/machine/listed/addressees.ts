@@ -16,7 +16,7 @@ import { areEqual } from "./equal-args.js";
 const LAST_EVENTS_MS = 1_000;
 
 export class Addressees {
-  /** The records in the phases `next` and `rejected`, in the list's order. A replacement has its id in both maps. */
+  /** The _waiting_ records, in the list's order: `next` or `rejected`. A replacement has its id in both maps. */
   readonly next = new Map<string, Addressee>();
   /** The records in the phases `declared`, `removed` and `stopping`. */
   readonly declared = new Map<string, Addressee>();

@@ -2,7 +2,8 @@
  * Runs the user's function `machineOptions.children`.
  *
  * LRS1. Its result for a snapshot is kept. Args that never compare equal, such as a new function, would otherwise replace
- *       their child for ever, because each replacement runs the projections again. Only `repeat` asks a second time.
+ *       their child for ever, because each replacement runs the projections again. It runs again only after it has
+ *       thrown, and for `repeat`.
  * LRS2. While the machine runs it gets no former snapshot, whose context may have changed.
  * LRS3. A finished machine keeps its list, without the children that have not started and that its final step has removed.
  */
@@ -66,7 +67,7 @@ export class ListResults {
       const entries = [...readEntries(before).entries.values()];
       return entries.filter((entry) => this.#records.hasStarted(entry) || finder.find(entry.id) !== undefined);
     } catch {
-      // 0.10.0 never gave the function a final snapshot.
+      // A function that was written for 0.10.0 may not expect a final snapshot.
       return before;
     }
   }

@@ -96,14 +96,17 @@ export class ListedCalls implements ChildListing {
     const { core, work } = this.#runtime;
     const { childId, rest } = splitTarget(target);
     const child = isOwnEvent(call) ? undefined : this.reserve(call, childId);
+    const isForPresentNode = child?.phase !== "next" && child?.phase !== "gone" && !this.mayBeListed(childId);
+    if (isForPresentNode) return false;
     if (child?.phase === "next") {
       child.mailbox ??= this.#newMailbox(childId);
       work.router.submitTo(child.mailbox, call, rest); // LCA2
     } else if (child?.phase === "gone") {
       call.sink.settle(rejectionOf(core, call, childId), call.id);
-    } else if (!this.mayBeListed(childId)) return false;
-    else if (call.content.idempotent) work.router.submitTo((this.#awaitingList ??= this.#newMailbox("")), call, target);
-    else call.sink.settle(refused("UNAVAILABLE", `${core.path} does not know its children yet`), call.id);
+    } else if (call.content.idempotent) {
+      this.#awaitingList ??= this.#newMailbox("");
+      work.router.submitTo(this.#awaitingList, call, target); // LCA3
+    } else call.sink.settle(refused("UNAVAILABLE", `${core.path} does not know its children yet`), call.id);
     return true;
   }
 
@@ -165,8 +168,8 @@ export class ListedCalls implements ChildListing {
 
   /** Whether only a list that is not known yet can say if a child has this id (LCA3). */
   mayBeListed(id: string): boolean {
-    const hasLink = id === "" || id === CLIENTS_ID || this.#runtime.children.get(id) !== undefined;
-    return !hasLink && !this.#isListKnown;
+    const needsNoList = id === "" || id === CLIENTS_ID || this.#runtime.children.get(id) !== undefined;
+    return !needsNoList && !this.#isListKnown;
   }
 }
 

@@ -5,7 +5,7 @@
  * Once in an event-loop iteration, `follow` does three things:
  * 1. It gives each entry its record.
  * 2. It ends the other records: a waiting one at once, and a declared one by stopping its child.
- * 3. It _declares_ the waiting records to the supervisor, unless a predecessor that is still stopping has the id.
+ * 3. It _declares_ each waiting record whose id is free to the supervisor, which starts the children in the list's order.
  *
  * LCH1. A bad entry is a problem of its own, and the other entries are started all the same.
  * LCH2. Steps 1 and 2 are left out if nothing has changed, so a step costs the same among any number of children.
