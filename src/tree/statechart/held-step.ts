@@ -1,9 +1,9 @@
 /**
  * Holds back the effects of one step of a running machine. `take` computes the step, and then releases or discards them.
  *
- * HST1. Released effects run in the order in which XState would have run them.
- * HST2. A discarded step has run no action, sent no event, and started or stopped no timer or child.
- * HST3. Unless it _defers_ the user's actions, the first of them releases the step, which then cannot be rejected.
+ * HLS1. Released effects run in the order in which XState would have run them.
+ * HLS2. A discarded step has run no action, sent no event, and started or stopped no timer or child.
+ * HLS3. Unless it _defers_ the user's actions, the first of them releases the step, which then cannot be rejected.
  */
 import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, ExecutableActionObject, Snapshot } from "xstate";
 import { EndlessLoopError } from "./loop-bounds.js";
@@ -87,10 +87,10 @@ export class HeldStep {
   /** Runs the held effects. Later effects of the step are not held. @throws what an action throws */
   #release(): void {
     this.#end();
-    for (const effect of this.#effects.splice(0)) effect(); // HST1
+    for (const effect of this.#effects.splice(0)) effect(); // HLS1
   }
 
-  /** XState has registered the system ids of the new actors. Only a stop frees those, so one is computed for them (HST2). */
+  /** XState has registered the system ids of the new actors. Only a stop frees those, so one is computed for them (HLS2). */
   #discard(before: AnyMachineSnapshot, real: AnyActorScope): void {
     const named = [...this.#created].filter((actor) => systemIdOf(actor) !== undefined);
     if (named.length > 0) {
@@ -115,7 +115,7 @@ export class HeldStep {
   #execute(action: ExecutableActionObject, real: AnyActorScope, defersActions: boolean): void {
     if (this.#isHeld && action.type === STOP_CHILD) return this.#stopChild(action, real);
     const isUsers = action.exec !== undefined && !DEFERRED_ACTIONS.has(action.type);
-    if (isUsers && !defersActions) this.#release(); // HST3
+    if (isUsers && !defersActions) this.#release(); // HLS3
     this.#hold(() => real.actionExecutor(action));
   }
 

@@ -12,7 +12,7 @@ import type { ListedChild } from "../options.js";
 
 /**
  * - `next`: it is declared at the end of this event-loop iteration, or once its predecessor has gone.
- * - `rejected`: the supervisor has not taken it, and is asked again. What is sent to it goes to any child with its id.
+ * - `rejected`: the supervisor has not taken it, and is asked again while it is listed. Any child with its id gets its events.
  * - `declared`: it is its supervisor's.
  * - `removed`: it has ended, and a step of this iteration has not listed it.
  * - `stopping`: it gets its last events, and is then terminated.
