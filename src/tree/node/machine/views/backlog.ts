@@ -25,8 +25,8 @@ export class Backlog<Change extends { readonly number: number }> {
   readonly #core: NodeCore;
   readonly #bytesOf: (change: Change) => number;
   readonly #cursors = new Map<string, Cursor>();
-  /** How many cursors are at each position. Watchers that keep up share a few positions. Null before the first cursor. */
-  #counts: Map<number, number> | null = null;
+  /** How many cursors are at each position. Watchers that keep up share a few positions. */
+  readonly #counts = new Map<number, number>();
   readonly #kept = new LinkedList<Kept<Change>>();
   #bytes = 0;
   #sweepAtMs = 0;
@@ -80,14 +80,13 @@ export class Backlog<Change extends { readonly number: number }> {
   }
 
   #count(position: number, change: 1 | -1): void {
-    this.#counts ??= new Map();
     const count = (this.#counts.get(position) ?? 0) + change;
     if (count === 0) this.#counts.delete(position);
     else this.#counts.set(position, count);
   }
 
   #isNeeded({ number }: Change): boolean {
-    for (const position of this.#counts?.keys() ?? []) if (position < number) return true;
+    for (const position of this.#counts.keys()) if (position < number) return true;
     return false;
   }
 

@@ -86,10 +86,11 @@ export class MachineHistory {
   readonly #spec: ResolvedMachine;
   readonly #actor: () => PlainActor | null;
   readonly #steps: RecentSteps;
-  readonly #backlog: Backlog<Step>;
   /** By the awaited states, so that a change is tested once for all who wait for the same. */
   readonly #waiters = new Map<string, Waiters>();
-  /** In the order of `untilMs`. Null until the first watcher, because a node may have thousands of machines. */
+  /** Null until it is needed, as is the next one, because a node may have thousands of machines. */
+  #backlog: Backlog<Step> | null = null;
+  /** In the order of `untilMs`. */
   #watchers: LinkedMap<string, ExpectedWatcher> | null = null;
   /** Kept apart from the steps, where ignored events may push it out. */
   #lastChange: Step | null = null;
@@ -101,7 +102,6 @@ export class MachineHistory {
     this.#spec = spec;
     this.#actor = actor;
     this.#steps = new RecentSteps(spec.historyMax, core.options.revealPayloads);
-    this.#backlog = new Backlog(core, ({ view }) => this.#bytesOf(view));
   }
 
   /** Undefined before the machine has started. */
@@ -124,9 +124,9 @@ export class MachineHistory {
   }
 
   add(plain: PlainStep): void {
-    const oldest = this.#backlog.isAwaited ? this.#steps.leaving : undefined;
+    const oldest = this.#backlog?.isAwaited === true ? this.#steps.leaving : undefined;
     const step = this.#steps.add(plain, Math.floor(this.#core.options.clock.wallNow()));
-    if (oldest?.isChange === true) this.#backlog.offer(oldest); // MHI1
+    if (oldest?.isChange === true) this.#backlog?.offer(oldest); // MHI1
     if (step.isIgnored) (this.#ignored ??= new IgnoredSteps()).add(step);
     if (!step.isChange) return;
     this.#lastChange = step;
@@ -160,11 +160,12 @@ export class MachineHistory {
     const after = this.#positionOf(question);
     this.#forgetWatchers();
     this.#watchers?.delete(watcher);
+    const backlog = (this.#backlog ??= new Backlog<Step>(this.#core, ({ view }) => this.#bytesOf(view)));
     const isWatch = states === undefined && watcher !== "";
     const found = this.#changesAfter(after).find(testFor(states));
     // A wait for a state sees each change as it happens.
-    if (isWatch) this.#backlog.expect(watcher, after, waitMs);
-    else this.#backlog.forget(watcher);
+    if (isWatch) backlog.expect(watcher, after, waitMs);
+    else backlog.forget(watcher);
     const { change: first, seen } =
       found === undefined ? await this.#nextChange(states, waitMs, signal) : { change: found, seen: after };
     const answer =
@@ -174,8 +175,8 @@ export class MachineHistory {
     const asksAgain = first === null ? watcher !== "" : isWatch && answer.views.at(-1)?.status === "active";
     if (asksAgain && !signal.aborted) this.#expectQuestion(watcher);
     // The answer may be lost, so its changes stay until the next question.
-    if (asksAgain && !signal.aborted) this.#backlog.expect(watcher, first === null ? answer.after : after, 0);
-    else this.#backlog.forget(watcher);
+    if (asksAgain && !signal.aborted) backlog.expect(watcher, first === null ? answer.after : after, 0);
+    else backlog.forget(watcher);
     return answer;
   }
 
@@ -294,7 +295,7 @@ export class MachineHistory {
   }
 
   #changesAfter(after: number): Step[] {
-    const changes = [...this.#backlog.after(after), ...this.#steps.after(after)].filter(
+    const changes = [...(this.#backlog?.after(after) ?? []), ...this.#steps.after(after)].filter(
       ({ number, isChange }) => isChange && number > after,
     );
     const last = this.#lastChange;
