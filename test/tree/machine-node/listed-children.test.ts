@@ -103,6 +103,16 @@ describe("an event", () => {
     expect(lives).toEqual(["start slow", "ping slow"]);
   });
 
+  it("reaches a later child with its id if its own entry was rejected", async () => {
+    const { hq, world, lives, list, steps } = await lister();
+    hq.startChild({ id: "a", args: "slow" }).catch(() => {});
+    await steps([{ context: { list: round("slow") }, ...PING }], 100);
+    void hq.terminateChild("a");
+    await world.run(300);
+    await list(round("2"), 10_000);
+    expect(lives).toEqual(["start 2", "ping 2"]);
+  });
+
   it("draws one warning if its target names both the root and a child", async () => {
     const { list, steps, logged } = await lister();
     await steps([{ ...PING, to: "top" }]);

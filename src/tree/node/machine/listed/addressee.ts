@@ -12,7 +12,7 @@ import type { ListedChild } from "../options.js";
 
 /**
  * - `next`: it is declared at the end of this event-loop iteration, or once its predecessor has gone.
- * - `rejected`: the supervisor has not taken it, and is asked again while it is listed. Any child with its id gets its events.
+ * - `rejected`: the supervisor has not taken its entry, and is asked again at each change. Nothing is sent to it.
  * - `declared`: it is its supervisor's.
  * - `removed`: it has ended, and a step of this iteration has not listed it.
  * - `stopping`: it gets its last events, and is then terminated.

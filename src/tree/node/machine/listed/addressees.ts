@@ -33,17 +33,13 @@ export class Addressees {
     return waiting !== undefined && this.isFor(waiting, entry) ? waiting : undefined;
   }
 
+  /** Makes a waiting record. It replaces any other that waits for the same id. */
   add(entry: ListedChild): Addressee {
+    const former = this.next.get(entry.id);
     const child = new Addressee(entry);
-    this.#queue(child);
-    return child;
-  }
-
-  /** Replaces any other record that waits for the same id. */
-  #queue(child: Addressee): void {
-    const former = this.next.get(child.id);
     this.next.set(child.id, child);
     if (former !== undefined) this.dismiss(former);
+    return child;
   }
 
   /** Returns the record for an entry of a followed list, which may be a new one. Call it in the list's order. */
@@ -71,9 +67,9 @@ export class Addressees {
       child.plan = runtime.owned.supervision.spec(child.id)?.plan;
       return [];
     } catch (error) {
+      // A new record stands for the entry, so that what was sent to this one goes to any child with the id.
       this.declared.delete(child.id);
-      this.#queue(child);
-      child.phase = "rejected";
+      this.add(child.entry).phase = "rejected";
       return [error];
     } finally {
       child.emptyMailbox(runtime, runtime.children.get(child.id));
@@ -98,8 +94,7 @@ export class Addressees {
   dismiss(child: Addressee): void {
     if (this.next.get(child.id) === child) this.next.delete(child.id);
     if (this.declared.get(child.id) === child) this.declared.delete(child.id);
-    // What was sent to a rejected record is for another child, which stays.
-    if (child.phase !== "rejected") child.phase = "gone";
+    child.phase = "gone";
     child.emptyMailbox(this.#runtime);
   }
 
