@@ -117,7 +117,6 @@ export default defineConfig(({ mode }) => {
   const reports = process.env["TEST_REPORTS"];
   const report = reports && join(reports, `${mode}-${process.pid}`);
   return {
-    // Outside node_modules, which the demo digests: a run must not change what another one reads.
     cacheDir: ".vitest-cache",
     test: {
       testTimeout: TEST_LIMIT_MS,

@@ -6,8 +6,8 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 
-export const PREVIOUS_VERSION = "0.11.0";
-export const PREVIOUS = "86c32b17";
+export const PREVIOUS_VERSION = "0.12.0";
+export const PREVIOUS = "57807d9c";
 
 const SOURCES = ["src", "machines", "package.json", "tsconfig.json"];
 

@@ -2,7 +2,7 @@
 // The second runs a billing application, kills it with SIGKILL, starts it again, and counts what it has done.
 // It needs no server. With `npm run demo -- --stay`, the application keeps running and serves its dashboard.
 // With `--servers URL`, or the variable NATS_URL, the first act runs over NATS.
-import { type ChildProcess, fork, spawnSync } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
@@ -15,21 +15,9 @@ import type { Report } from "./replica.js";
 import { MONTHS } from "./subscription.js";
 import { showTree } from "./tree.js";
 
-const args = process.argv.slice(2);
-const options = { stay: { type: "boolean" }, servers: { type: "string" } } as const;
-const { values, positionals } = parseArgs({ args, options, strict: false });
-if (positionals.length > 0 || Object.keys(values).some((name) => !Object.hasOwn(options, name))) {
-  // Any other flag belongs to the demo of the tree, `fractal-tree demo`.
-  const command = fileURLToPath(new URL("dist/src/cli/main.js", import.meta.resolve("fractal-tree/package.json")));
-  const { status } = spawnSync(process.execPath, [command, "demo", ...args], { stdio: "inherit" });
-  process.exit(status ?? 1);
-}
-const stays = values.stay !== undefined;
-const servers = values.servers ?? (process.env["NATS_URL"] || undefined);
-if (typeof servers === "boolean") {
-  console.error("--servers needs an address, such as nats://127.0.0.1:4222");
-  process.exit(2);
-}
+const flags = readFlags();
+const stays = flags.stay === true;
+const servers = flags.servers ?? (process.env["NATS_URL"] || undefined);
 
 const REQUESTS = EXPECTED.filter(({ kind }) => kind !== "subscriptions").length;
 const SILENCE_MAX_MS = 30_000;
@@ -76,6 +64,15 @@ try {
   await kill(replica);
   provider.close();
   rmSync(folder, { recursive: true });
+}
+
+function readFlags(): { readonly stay?: boolean; readonly servers?: string } {
+  try {
+    return parseArgs({ options: { stay: { type: "boolean" }, servers: { type: "string" } } }).values;
+  } catch (error) {
+    console.error(`${(error as Error).message}\nusage: npm run demo -- [--stay] [--servers URL]`);
+    return process.exit(2);
+  }
 }
 
 async function show(): Promise<void> {

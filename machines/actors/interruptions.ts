@@ -73,7 +73,7 @@ export function withInterruptions(
   const others = progress.retries.filter((retry) => retry.serial !== serial);
   const before = retryOf(progress, serial);
   const hasFailed = before !== undefined && (before.failures > 0 || !before.isStarted);
-  // An older release reads an entry without failures as an invocation that is to run now.
+  // An entry without failures only carries the marks: its invocation is to run now.
   const blank: Retry = {
     serial,
     failures: 0,

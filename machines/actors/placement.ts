@@ -6,8 +6,7 @@
  * AP2. A shard goes to the host that weighs most with it and has capacity (rendezvous hashing), so few shards move
  *      when a host joins or leaves.
  * AP3. A shard that a newer machine version has owned goes to an older host only if no such newer host is eligible.
- * AP4. A host that starts or leaves is eligible only while no serving host is. It decides that itself, so that hosts
- *      of 0.4.0 compute the same placement.
+ * AP4. A host that starts or leaves is eligible only while no serving host is. It decides that itself.
  */
 import { hashOf } from "../pools/choice.js";
 import { type HostEntry, isStarting, ownersOf, type VersionFloor } from "./hosts.js";

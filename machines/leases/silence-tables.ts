@@ -5,8 +5,8 @@
  * listening time so far, and the term of the host that wrote it.
  *
  * LS1. The decision that answers a request also deletes the row of its lease.
- * LS2. A host continues the count only if it was written in the directly preceding term. A host of an earlier release
- *      answers requests without deleting rows, so whatever was logged before its term is discarded.
+ * LS2. A host continues the count only if it was written in the directly preceding term. In a stored log, a term
+ *      of release 0.1.0 may have answered requests without deleting rows, so whatever was logged before it is discarded.
  */
 import type { Silence } from "../log/lease-book.js";
 import type { Change, Tables } from "../state/log-machine.js";

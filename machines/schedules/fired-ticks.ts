@@ -6,7 +6,7 @@ const SPANS_MAX = 8;
 
 type History = Pick<StateRow, "fired" | "lastId">;
 
-/** An earlier release records only its last tick, so every tick up to that one counts as fired. */
+/** A row of release 0.1.0 may have only its last tick, so every tick up to that one counts as fired. */
 function spansOf({ fired = [], lastId }: History): readonly FiredSpan[] {
   if (lastId === null) return fired;
   const lastMs = timeOfTick(lastId);

@@ -15,7 +15,6 @@ import { freeDispatchers, hasDispatcher, join, leave, noDispatcher } from "./dis
 import { hasFired } from "./fired-ticks.js";
 import { healthOf } from "./health.js";
 import {
-  hasFairTask,
   type ScheduleAnswer,
   type ScheduleNotice,
   type ScheduleRefusal,
@@ -31,7 +30,7 @@ import {
 import { freshCursor } from "./rewinding.js";
 import { Scheduler } from "./scheduler.js";
 import { leftoverSchedules, listSchedules, summaryOf } from "./summaries.js";
-import { FAIR_FORMAT, FORMAT, ScheduleTables, type SpecRow } from "./tables.js";
+import { ScheduleTables, SPEC_FORMAT, type SpecRow } from "./tables.js";
 
 type Of<Type extends ScheduleRequest["type"]> = Extract<ScheduleRequest, { readonly type: Type }>;
 type Outcome = ScheduleAnswer | { readonly refusal: Refusal };
@@ -124,7 +123,6 @@ function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<Sched
   const spec = tables.spec(name);
   switch (request.type) {
     case "schedule.declare":
-    case "schedule.submit":
       return declare(scheduler, request, caller, max);
     case "schedule.apply":
       return takesEffect(request, spec) ? declare(scheduler, request, caller, max) : { type: "schedule.unchanged" };
@@ -161,7 +159,7 @@ function hasSpec(row: SpecRow, spec: ScheduleSpec): boolean {
 
 function declare(
   scheduler: Scheduler,
-  request: Of<"schedule.declare" | "schedule.submit" | "schedule.apply">,
+  request: Of<"schedule.declare" | "schedule.apply">,
   caller: string | null,
   max: number,
 ): Outcome {
@@ -169,7 +167,7 @@ function declare(
   const { name, spec } = request;
   const before = tables.spec(name);
   const listing = request.type === "schedule.apply" ? ({ isListed: true } as const) : {};
-  const row: SpecRow = { ...spec, format: hasFairTask(spec) ? FAIR_FORMAT : FORMAT, declaredBy: caller, ...listing };
+  const row: SpecRow = { ...spec, format: SPEC_FORMAT, declaredBy: caller, ...listing };
   if (before !== undefined && hasSpec(before, spec)) {
     if (before.isListed !== row.isListed) tables.set("specs", name, { ...row, declaredBy: before.declaredBy });
     return described(tables, name); // ZS4

@@ -11,14 +11,14 @@ import { STORE_HOST } from "../store/requests.js";
 import type { DeliveryWork, ScheduleNotice, ScheduleReport, ScheduleSpec, Tick, TickRecord } from "./requests.js";
 
 export const FORMAT = 1;
-/** The format of a spec whose task has a fair key or several limits. */
-export const FAIR_FORMAT = 2;
+/** The format of specs. A stored spec of format 1 is the same, but its task has no fair key and no list of limits. */
+export const SPEC_FORMAT = 2;
 
 export interface SpecRow extends ScheduleSpec {
   readonly format: number;
   /** The path of the node that declared it, shown as the creator of its tasks. */
   readonly declaredBy: string | null;
-  /** True if it comes from a replica's option `schedules`. Any other declaration clears it, also in earlier releases. */
+  /** True if it comes from a replica's option `schedules`. Any other declaration clears it. */
   readonly isListed?: true;
 }
 
@@ -107,7 +107,7 @@ export class ScheduleTables extends Draft<ScheduleNotice | ScheduleReport> {
 
   /** Whether a later release has written one of the schedule's rows. */
   isTooNew(name: string): boolean {
-    if ((this.spec(name)?.format ?? 0) > FAIR_FORMAT) return true;
+    if ((this.spec(name)?.format ?? 0) > SPEC_FORMAT) return true;
     return [this.state(name), this.delivery(name)].some((row) => (row?.format ?? 0) > FORMAT);
   }
 

@@ -5,8 +5,8 @@
  * AS1. A setting or schedule has the value of the replica that started last, among the running ones that give it.
  * AS2. A setting or schedule that no running replica gives keeps its recorded value.
  * AS3. A replica keeps its place in the order of starts when it replaces its lease or joins again.
- * AS4. Replicas of an earlier release do not join. For an hour after a root has found signs of them, the record counts as
- *      incomplete, and no default deletes anything.
+ * AS4. A log has no settings of the replicas that used it under release 0.1.0, or under a root without `startApp`. For an
+ *      hour after a root has found signs of them, the record counts as incomplete, and no default deletes anything.
  */
 import type { LinkedFacts, LinkedMachine } from "../state/linked-machine.js";
 import type { Facts, Proposal, Refusal } from "../state/log-machine.js";
@@ -100,7 +100,7 @@ function forbidden(message: string): Outcome {
   return { refusal: { code: "FORBIDDEN", message } };
 }
 
-/** A root of an earlier release ends leases without this machine, and rejects the replicas that try to join. */
+/** A root without `startApp` ends leases without this machine, and rejects the replicas that try to join. */
 function begin(tables: SettingsTables, { replica, claim, leases, isInherited }: BeginRequest, facts: Facts): Joined {
   const leaseByPath = new Map(leases.map(([lease, path]) => [path, lease]));
   for (const { path, lease } of tables.replicas()) {
@@ -108,8 +108,7 @@ function begin(tables: SettingsTables, { replica, claim, leases, isInherited }: 
       dropAfter(tables, path, leaseByPath.has(path) || path === replica ? REJOIN_MS : 0);
   }
   for (const [lease, path] of leases) {
-    const row = tables.replica(path);
-    if (row?.lease !== lease || row.declarations === undefined) tables.tell(lease, { type: "settings.wanted" });
+    if (tables.replica(path)?.lease !== lease) tables.tell(lease, { type: "settings.wanted" });
   }
   const hasUnknownReplica = leases.some(([, path]) => path !== replica && tables.replica(path) === undefined);
   const isIncomplete = hasUnknownReplica || (isInherited && tables.application === undefined); // AS4
@@ -131,7 +130,7 @@ function join(tables: SettingsTables, path: string, lease: string, claim: Replic
 }
 
 function rowOf(tables: SettingsTables, path: string, claim: ReplicaClaim, facts: Facts): ReplicaRow {
-  return { ...(tables.replica(path) ?? newRow(tables, claim, facts)), declarations: claim.declarations ?? {} };
+  return { ...(tables.replica(path) ?? newRow(tables, claim, facts)), declarations: claim.declarations };
 }
 
 function newRow(tables: SettingsTables, claim: ReplicaClaim, { nowMs }: Facts): ReplicaRow {

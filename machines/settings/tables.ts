@@ -8,7 +8,7 @@ export interface ReplicaRow extends Pick<ReplicaClaim, "values" | "rootOptions">
   /** Null while an alarm is set that drops the replica. */
   readonly lease: string | null;
   readonly startedAtMs: number;
-  /** Missing if the replica has joined under a root of release 0.2.0. */
+  /** Missing in a row of release 0.2.0. */
   readonly declarations?: Declarations;
 }
 
@@ -18,6 +18,7 @@ export interface RunningReplica extends ReplicaRow {
 
 export interface ApplicationRow {
   readonly values: SettingValues;
+  /** Missing in a row of release 0.2.0. */
   readonly declarations?: Declarations;
   readonly isIncomplete: boolean;
   /** The path of the replica that the root runs in. */

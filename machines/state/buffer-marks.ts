@@ -1,8 +1,8 @@
 /**
  * Records which bytes in a value are `Buffer`s, because every codec here decodes bytes as a plain `Uint8Array`.
  *
- * Store the result of `bufferMarksOf` beside the encoded value, where 0.6.0 ignores it, and where it is dropped when 0.6.0
- * replaces the value. After decoding, call `withBuffers`. `PayloadEncoder.hasBuffers` saves the search in other values.
+ * Store the result of `bufferMarksOf` beside the encoded value. After decoding, call `withBuffers`.
+ * `PayloadEncoder.hasBuffers` saves the search in other values.
  */
 
 /** `true` if all bytes in a value are `Buffer`s. Otherwise the marks of each field or element that has a `Buffer`. */

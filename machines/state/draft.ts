@@ -59,7 +59,7 @@ export class Draft<Told> implements Tables {
     (this.#alarms ??= new Map()).set(key, { key, afterMs: Math.max(0, atMs - clockMs), atMs, isDate: true });
   }
 
-  get effects(): Required<Omit<Effects<Told>, "version">> {
+  get effects(): Required<Effects<Told>> {
     const alarms = this.#alarms === null ? [] : [...this.#alarms.values()];
     return { changes: this.#changes(), notices: this.#notices, alarms };
   }

@@ -25,7 +25,7 @@ export interface Circumstances {
   readonly isStopped?: boolean;
   /** The runtime may have caused the handler's error, for example by an abort. */
   readonly isInterrupted?: boolean;
-  /** A snooze uses an attempt, because programs for 0.5.0 bound their polling with a retry policy here. */
+  /** A snooze uses an attempt, because the user's retry policy also bounds the polling here. */
   readonly countsSnoozes?: boolean;
   /** Why a snooze uses an attempt, if not because of the user's policy. */
   readonly whyCounted?: string | undefined;

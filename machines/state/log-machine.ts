@@ -89,8 +89,6 @@ export interface Effects<Told> {
   /** Told to clients until they have confirmed it: a lock is theirs, a barrier is open. */
   readonly notices?: readonly Notice<Told>[];
   readonly alarms?: readonly AlarmChange[];
-  /** Set when these changes use a layout above `LogMachine.version`. From then on, hosts that cannot read it stand back. */
-  readonly version?: number;
 }
 
 /** Why a request is refused: it changed nothing. */
@@ -112,11 +110,6 @@ export interface LogMachine<Request, Answer, Told = never> {
   readonly name: string;
   /** Counts changes of the tables' layout; a host that knows only an earlier one stands back. */
   readonly version: number;
-  /**
-   * The latest layout that the machine reads. The log stays at `version`, open to older hosts, until a decision names a
-   * later one in `Effects.version`. @default `version`
-   */
-  readonly latestVersion?: number;
   /**
    * A small request may change more than fits into a record of the log; without this such a request fails.
    *

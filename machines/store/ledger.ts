@@ -43,7 +43,7 @@ export interface Memory {
 
 /** Workflows keep their runs below this prefix, as binary values. */
 export const WORKFLOWS_PREFIX = "ft/workflows/";
-/** Never written. A transaction that creates a top-level run compares it, which a root of 0.5.0 accepts too. */
+/** Never written. A transaction that creates a top-level run compares it, and so tells the root of the new run. */
 export const NEW_RUN_KEY = "ft/workflows/new-run";
 /** Without a backlog, tasks keep their checkpoints below this prefix, as binary values. */
 export const CHECKPOINTS_PREFIX = "ft/checkpoints/";

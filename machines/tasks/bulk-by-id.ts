@@ -10,7 +10,7 @@ import { pullToEnd } from "./backlog/intake.js";
 import { countIn, matchingLanes } from "./backlog/lanes.js";
 import { outboxRows, untaken } from "./backlog/outbox.js";
 import type { Board } from "./board.js";
-import { countSkipped, countTargets, redriveIds, sweep, targets } from "./bulk.js";
+import { countSkipped, countTargets, redriveIds, targets } from "./bulk.js";
 import { cancelTask } from "./creation.js";
 import { matches } from "./filters.js";
 import { findTask } from "./find-task.js";
@@ -18,15 +18,6 @@ import type { RequestOf, TaskAnswer, TaskFilter, TaskOutcome } from "./requests.
 
 type Select = RequestOf<"bulk.select">;
 type Apply = RequestOf<"bulk.apply">;
-
-/** Without a backlog, the first step handles what fits into its decision, so a small call takes one round trip. */
-export function beginBulk(board: Board, request: RequestOf<"task.sweep">): TaskOutcome {
-  const begun = { type: "bulk.begun", beganMs: board.logMs } as const;
-  if (board.window !== null || request.byId === "all") return { ...begun, count: 0, rest: null };
-  const outcome = sweep(board, request);
-  if ("refusal" in outcome || outcome.type !== "task.swept" || outcome.rest === null) return outcome;
-  return { ...begun, count: outcome.count, rest: outcome.rest };
-}
 
 export function selectBulk(board: Board, request: Select): TaskAnswer {
   const untilMs = request.rest?.untilMs ?? board.logMs;

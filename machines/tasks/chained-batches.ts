@@ -1,8 +1,6 @@
 /**
  * A chained batch is sent before the one ahead of it is answered. The root decides it only if it has decided all of that
  * one. Otherwise the root skips it for good, and the client sends its requests again.
- *
- * It has a type of its own, because a root of 0.5.0 would ignore a field, and decide it out of order.
  */
 import { repetitionOf } from "../leases/lease-tables.js";
 import type { Tables } from "../state/log-machine.js";

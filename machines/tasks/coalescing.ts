@@ -33,7 +33,7 @@ export function predecessorOf(board: Board, task: Task): string | undefined {
   const key = keyOf(task);
   if (key === null) return undefined;
   const id = (board.get("latest", key) ?? board.get(LATEST_ENDED, key)) as string | undefined;
-  // An older root does not maintain `latest ended`: it may have forgotten the task, or reused its id.
+  // A stored entry of `latest ended` may name a task that release 0.1.0 has forgotten, or whose id it has reused.
   return id !== undefined && id !== task.id && board.isInMemory(id) && keyOf(board.task(id)) === key ? id : undefined;
 }
 
@@ -43,7 +43,7 @@ export function successorOf(board: Board, task: Task): string | undefined {
   if (keyOf(task) === null) return marked;
   const recorded = marked ?? REPLACED.exec(board.end(task.id)?.message ?? "")?.[1];
   if (recorded !== undefined) return recorded;
-  // An older root records only the successor that cancels a task.
+  // The rows of release 0.1.0 have only the successor that cancels a task.
   const other = predecessorOf(board, task);
   return other !== undefined && board.task(other).createdMs > task.createdMs ? other : undefined;
 }

@@ -3,7 +3,7 @@
  *
  * The term `declaredLimits` names the gates of the limits that a task has from its declaration. For these, the root uses
  * the `max` and `perMs` that the replicas have published. The stored terms never change, so neither do a task's lane
- * and sequence, and an older root uses the stored values.
+ * and sequence.
  */
 import type { RateLimit, TaskLimit, TaskWish } from "./requests.js";
 import { gateOf, type Task } from "./rows.js";

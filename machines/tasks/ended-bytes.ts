@@ -2,8 +2,8 @@
  * Counts the bytes of large ended tasks where there is no table of records, so that `endedBytesMax` can bound them.
  * Small tasks are bounded by their number, and cost nothing here.
  *
- * `large ended` and `large dead` have the bytes of each such task, oldest first, and `large totals` their sums. An older
- * root ignores these tables, so an entry may outlive its task.
+ * `large ended` and `large dead` have the bytes of each such task, oldest first, and `large totals` their sums. In a
+ * log that a release before 0.3.0 has written to, an entry may have outlived its task.
  */
 import { type Board, weigh } from "./board.js";
 import type { TaskEnd } from "./requests.js";

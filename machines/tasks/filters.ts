@@ -6,11 +6,11 @@ import type { TaskFilter } from "./requests.js";
 import type { TaskState } from "./task.js";
 
 export function matches(board: Board, id: string, filter: TaskFilter): boolean {
-  const { state, taskType, capability, omitsGivenUp } = filter;
+  const { state, taskType, capability, site, omitsGivenUp } = filter;
   return (
     (taskType === undefined || board.row(id)[0] === taskType) &&
     (state === null || board.stand(id).state === state) &&
-    (capability === undefined || matchesNeeds(board.task(id).needs, filter)) &&
+    ((capability ?? site) === undefined || matchesNeeds(board.task(id).needs, filter)) &&
     (omitsGivenUp !== true || !isGivenUp(board, id))
   );
 }

@@ -102,7 +102,6 @@ export function joinLine(board: Board, task: Task, wait: GateWait): void {
   if (task.fairKey === null) board.set(line, task.id, true);
   else joinTurns(board, line, task.id, task.fairKey);
   board.set(AT_GATE, task.id, wait);
-  board.usesFairness = true;
   board.count(weigh(wait));
   countWait(board, wait, 1);
 }

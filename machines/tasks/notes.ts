@@ -34,9 +34,6 @@ const LETTERS = {
   "task.rescheduled": "y",
 } as const;
 
-/** A root of version 2 does not know the letters from here on. It takes the name from the entry's details instead. */
-const FIRST_NAMED = "r";
-
 const OPERATIONS = new Map<string, string>(Object.entries(LETTERS).map(([what, letter]) => [letter, what]));
 
 export type NotedOperation = keyof typeof LETTERS;
@@ -46,7 +43,8 @@ export interface NoteDetails {
   readonly blocker?: string;
 }
 
-type Details = Partial<NoteDetails> & { readonly what?: string };
+/** Up to 0.12.0, the stored details of the letters from "r" on also repeat the operation as `what`. */
+type Details = Partial<NoteDetails>;
 
 /** `names` has two lines for each operation, its task and its worker: no name is empty or has a line break. `details` and `durations` are by place. */
 export type Stretch = readonly [
@@ -68,11 +66,9 @@ export class Notes {
     return this.#letters.length;
   }
 
-  add(what: NotedOperation, task: string | null, worker: string | null, more?: NoteDetails): void {
-    const letter = LETTERS[what];
-    const details = letter < FIRST_NAMED ? more : { ...more, what };
+  add(what: NotedOperation, task: string | null, worker: string | null, details?: NoteDetails): void {
     if (details !== undefined) (this.#details ??= {})[this.length] = details;
-    this.#letters.push(letter);
+    this.#letters.push(LETTERS[what]);
     this.#durations.push(null);
     this.#names.push(task ?? "", worker ?? "");
   }

@@ -16,7 +16,6 @@ import { limitsOf, type Task } from "./rows.js";
 export function pauseType(board: Board, { taskType: type, reason, by }: RequestOf<"type.pause">): TaskAnswer {
   if (board.isPaused(type)) return { type: "type.switched", isChanged: false };
   const paused: PausedType = { type, sinceMs: board.nowMs, by: board.actor(by), reason };
-  board.usesFlowControl = true;
   board.paused.set(type, paused);
   board.note("type.paused", null, null, { message: describePause(paused) });
   recallUnstarted(board, type);
@@ -37,11 +36,11 @@ export function describePause({ type, by, reason }: PausedType): string {
   return `${by} paused the type ${type}${reason === "" ? "" : ` (${reason})`}`;
 }
 
-/** Workers that hold more than they can run are told to give back what has not started. */
+/** Workers that hold more than they can run are told to give back what has not started. A link holds nothing back. */
 function recallUnstarted(board: Board, type: string): void {
   for (const id of workersOf(board, type, "members")) {
-    const { isRecallable, slots, lease } = board.worker(id) as Worker;
-    if (isRecallable !== true || board.load(id).used <= slots || board.isFull) continue;
+    const { link, slots, lease } = board.worker(id) as Worker;
+    if (link !== undefined || board.load(id).used <= slots || board.isFull) continue;
     board.count(type.length);
     board.notify(lease, { type: "task.recalled", taskType: type });
   }

@@ -2,7 +2,7 @@
  * How long ended tasks are kept: `ends` has them in the order in which they ended.
  *
  * A dead task that leaves `ends` moves whole into `dead`, and its idempotency key into `dead keys`. There it has limits
- * of its own, so successes cannot evict it. To a root that does not know these tables it is simply forgotten.
+ * of its own, so successes cannot evict it.
  *
  * A task that is to be forgotten while an actor holds it moves whole into `kept`, until the actor releases it.
  *
@@ -68,7 +68,7 @@ function mayBeFetched(board: Board, [stand, , , result]: EndRow): boolean {
 
 /** One alarm is set as long as there are ended tasks. */
 export function forgetInTime(board: Board): void {
-  // An older root may have dropped the alarm for the dead.
+  // In a stored log, release 0.1.0 may have dropped the alarm for the dead.
   forgetDead(board);
   for (let id = board.ends.first(); id !== undefined; id = board.ends.first()) {
     const untilMs = board.past(board.stand(id).sinceMs) + board.limits.endedMs;
@@ -81,7 +81,7 @@ export function forgetInTime(board: Board): void {
 function evict(board: Board, id: string): void {
   const key = board.row(id)[1]?.idempotencyKey ?? null;
   const end = board.ends.get(id) as EndRow;
-  // An older root may have reused the id.
+  // In a stored log, release 0.1.0 may have reused the id.
   dropDead(board, id);
   if (end[0][0] === "dead") archive(board, id, end, key);
   else {

@@ -1,8 +1,8 @@
 /**
  * Tracks the tasks that keep failing and are still retried, so that an operator learns of them before they are dead.
  *
- * Such a task may wait in the backlog, so its row in `retrying` has all that is reported. A root of 0.3.0 ignores the
- * table and may leave stale rows, so the reader checks each one.
+ * Such a task may wait in the backlog, so its row in `retrying` has all that is reported. A log that release 0.3.0
+ * has written to may have stale rows, so the reader checks each one.
  */
 import type { Board } from "./board.js";
 import type { RetryingTasks } from "./descriptions.js";

@@ -5,8 +5,8 @@
  * task gets a position at its creation, and keeps it wherever it waits: the time at which it is due, and a serial number.
  *
  * `sequence <name>` has a sorted set for each type, so that a paused type is passed over at once. The sets have the
- * tasks that are `limited`, or `delayed` before their first attempt. They only advise: tasks wait in the tables that an
- * older root knows. Such a root does not maintain the sets, so check an entry against its task before you rely on it.
+ * tasks that are `limited`, or `delayed` before their first attempt. They only advise: tasks wait in other tables. A
+ * log that release 0.1.0 has written to may have stale entries, so check one against its task before you rely on it.
  */
 import type { Draft } from "../state/draft.js";
 import { type SortKey, SortedSet } from "../state/sorted-set.js";
@@ -34,7 +34,7 @@ export function sequenceOf(terms: Terms): string | null {
   return fairKey === null ? name : `${name} ${fairKey}`;
 }
 
-/** Returns undefined for a task that is in no sequence, or that an older root has created. A retry keeps its position. */
+/** Returns undefined for a task that is in no sequence, or whose row is of release 0.1.0. A retry keeps its position. */
 export function positionOf([, terms]: TaskRow, { round, dueMs }: Stand): Position | undefined {
   const position = terms?.position;
   if (position === undefined) return undefined;

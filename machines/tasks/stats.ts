@@ -4,13 +4,8 @@ import { countersOf } from "./counters.js";
 import type { Demand } from "./crew.js";
 import type { TasksStats } from "./descriptions.js";
 import { findObstacle } from "./obstacles.js";
-import type { TaskAnswer } from "./requests.js";
 import { type EndRow, type Stand, type StandRow, type TaskRow, toStand } from "./rows.js";
 import { TASK_STATES, type TaskState } from "./task.js";
-
-export function counted(stats: TasksStats, taskType: string | undefined): TaskAnswer {
-  return taskType === undefined ? { type: "task.counted", stats } : { type: "task.counted", stats, taskType };
-}
 
 export function statsOf(board: Board, taskType?: string): TasksStats {
   const { tasks, waitMs } =

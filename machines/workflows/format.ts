@@ -1,21 +1,19 @@
 /**
- * Keeps older releases away from runs and definitions that they would misread.
+ * The formats in which runs and definitions are stored. A process leaves alone what has a later format than it reads.
  *
- * Format 1 readers ignore fields that they do not know, so they would run a `sleep` step as an executor and forget an
- * `undo`. A format 2 definition is therefore stored with an extra first step that depends on itself. A format 1 reader
- * cannot build its graph, fails to load the run, and writes nothing. Call `seal` before storing and `unseal` after
- * loading; `Run` does both for plans.
+ * A definition with fields that format 1 lacks, such as `sleep` or `undo`, is _sealed_: it is stored with an extra first
+ * step that names its format and depends on itself. Call `seal` before storing and `unseal` after loading; `Run` does
+ * both for plans. `define` compares sealed definitions, so one that was sealed differently would conflict with its
+ * stored self.
  *
- * Format 3 differs only in runs: it has an undo step for a failed child that a format 2 reader would take for the undo
- * of the parent's step, or would direct at another child.
+ * Format 3 differs from 2 only in runs: it has an undo step for a failed child.
  *
- * Format 4 also differs only in runs: an actor holds the run, and an earlier reader would drop the hold.
+ * Format 4 also differs only in runs: an actor holds the run.
  *
- * Format 5 has dates, bytes or bigints, which a reader up to 0.5.0 would take for strings (see `typed-values.ts`). A run
- * gets it with its first such value, and keeps it, because its history does.
+ * Format 5 has dates, bytes or bigints (see `typed-values.ts`). A run gets it with its first such value, and keeps it,
+ * because its history does.
  *
- * Format 6 differs only in runs: a re-run with `keepKeys` has reset a `workflow` step. A reader up to 0.7.0 would not
- * pass that option on to the child, whose steps would then repeat their effects.
+ * Format 6 differs only in runs: a re-run with `keepKeys` has reset a `workflow` step.
  */
 import type { StepDefinition, Workflow, WorkflowDefinition } from "./definition.js";
 import { graphOf, type Vertex } from "./graph.js";
@@ -31,9 +29,9 @@ export const KEPT_KEYS_FORMAT = 6;
 export const NEWEST_FORMAT = 6;
 
 const MARKER_PREFIX = "[format ";
-export const markerId = (format: number): string => `${MARKER_PREFIX}${format}]`;
+const markerId = (format: number): string => `${MARKER_PREFIX}${format}]`;
 
-/** The format under which a definition is filed. Format 5 is filed under 2, so that 0.5.0 sees that its version is taken. */
+/** The format under which a definition is filed. Format 5 is filed under 2, where stored definitions have it. */
 export function formatOf(definition: WorkflowDefinition): 1 | 2 {
   return hasNewFields(definition) || hasTypedValues(definition) ? FORMAT : 1;
 }

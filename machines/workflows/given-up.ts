@@ -23,7 +23,7 @@ export function isGivenUp({ actor, hold }: Owned): boolean {
   return actor !== undefined && hold === undefined;
 }
 
-/** Adds `isAwaited`, which is derived on reading, so that it is also right for runs that an earlier release wrote. */
+/** Adds `isAwaited`, which is derived on reading, so that it is also right for runs that release 0.1.0 has stored. */
 export function withAwaited(summary: RunSummary): RunSummary {
   return summary.actor === undefined ? summary : { ...summary, isAwaited: !isGivenUp(summary) };
 }

@@ -92,7 +92,7 @@ export function decideKey(facts: KeyFacts): KeyDecision {
   return { ...choiceOf(facts, { note, nextInput: effect.nextInput }), note, renewsKeys }; // WRK1, WRK3
 }
 
-/** Returns what a decision adds to the step's new record. Release 0.5.0 reads no note, only the tokens beside it. */
+/** Returns what a decision adds to the step's new record. */
 export function storedFieldsOf(decision: KeyDecision): StepFields {
   const { note, renewsKeys } = decision;
   const fields = { ...(renewsKeys && { renewsKeys }), ...(note && { unknownOutcome: note }) };

@@ -85,7 +85,7 @@ export interface RunSummary {
   readonly createdMs: number;
   readonly updatedMs: number;
   readonly endedMs: number | null;
-  /** When the run was started. Missing while it is pending, and if an older release wrote it last. */
+  /** When the run was started. Missing while it is pending, and if release 0.1.0 wrote it last. */
   readonly startedMs?: number | null;
   /** The version of its definition, if that has one. */
   readonly definitionVersion?: number;
@@ -95,15 +95,15 @@ export interface RunSummary {
   readonly isUndoable?: boolean;
   /** The run is a failed child, and one of its steps may have had its effect without completing. */
   readonly hasUnknownOutcome?: boolean;
-  /** Present if older releases cannot read the run. */
+  /** The format in which the run is stored, if that is later than 1. */
   readonly format?: number;
   /** It has no owner because it only waits for child workflows or for an executor that no orchestrator has. */
   readonly isParked?: true | undefined;
   /** The executor that an orchestrator needs to continue it. Set only while it has no owner. */
   readonly nextExecutor?: string | undefined;
-  /** @internal Set only while it has no owner. A write by a release up to 0.6.0 drops it. */
+  /** @internal Set only while it has no owner. Missing if a release up to 0.6.0 wrote it last. */
   readonly queue?: QueueEntry | undefined;
-  /** @internal Set in a child run. A write by a release up to 0.6.0 drops it. */
+  /** @internal Set in a child run. Missing if a release up to 0.6.0 wrote it last. */
   readonly ancestry?: Ancestry | undefined;
   /** The durable actor that started it with `fromWorkflow`. */
   readonly actor?: { readonly kind: string; readonly id: string };
@@ -167,7 +167,7 @@ export interface StepRecord {
   readonly renewsKeys?: true | undefined;
   /** Present in a wait that was ended so that the undo could begin. `wakeMs` is the deadline of a sleep. */
   readonly uselessWait?: { readonly wakeMs?: number | undefined } | undefined;
-  /** The record belongs to no step, and only release 0.5.0 reads it. */
+  /** The record belongs to no step, and readers skip it. Releases 0.6.0 to 0.12.0 have stored such records. */
   readonly isPlaceholder?: true | undefined;
 }
 
@@ -197,7 +197,7 @@ export interface Recall {
   readonly token: number;
   /** The child workflow may have steps to undo, so the recall stays open until the child has ended. */
   readonly isAwaited?: true;
-  /** It stands for the run's predecessors, and names no step. Earlier releases find no such child, and close it. */
+  /** It stands for the run's predecessors, and names no step. */
   readonly isPredecessor?: true;
 }
 

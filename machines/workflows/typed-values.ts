@@ -5,8 +5,7 @@
  * `{ result: { at: "2030-01-31T12:00:00.000Z" }, $types: { result: { at: "date" } } }`. The field is beside the user's
  * data and never inside it, so no data can pass for a tag. A record without typed values stays as it is.
  *
- * In a step's result, the base64 text of a `Buffer` ends in a space. 0.6.0 skips the space, and drops it when it writes
- * the value. It would reject another type name, and would keep another field even after replacing the value.
+ * In a step's result, the base64 text of a `Buffer` ends in a space.
  */
 // oxlint-disable no-restricted-globals -- Date converts times here; nothing reads the clock
 import { asBuffer } from "../state/buffer-marks.js";

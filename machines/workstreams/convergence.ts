@@ -1,5 +1,4 @@
 /** What follows in a group from whatever has happened: which streams start, when they converge, when it ends. */
-import { MERGE_FAILED, saysMergeFailed } from "../state/legacy-wording.js";
 import { addChore, withdrawTask } from "./chores.js";
 import { clip, type Desk, type Group, type Stream } from "./desk.js";
 import { describeConflict } from "./file-changes.js";
@@ -10,6 +9,9 @@ import { type Chore, type FieldsOf, hasWorkspaces, type Refused } from "./reques
 import { waitingAttempts } from "./resources.js";
 import { scheduleRemoval } from "./retention.js";
 import { hasResult, isLost } from "./workstream.js";
+
+/** Begins the message of a group whose merge has failed. The stored groups of release 0.5.0 have no other sign of that. */
+const MERGE_FAILED = "the files could not be merged";
 
 export function advance(desk: Desk, group: string): void {
   if (desk.group(group).state !== "running" || desk.group(group).isTidying) return;
@@ -103,7 +105,7 @@ export function endMerge(
 }
 
 export function hasFailedMerge({ ending }: Group): boolean {
-  return ending?.state === "failed" && (ending.isMergeFailure ?? saysMergeFailed(ending.message));
+  return ending?.state === "failed" && (ending.isMergeFailure ?? ending.message.startsWith(MERGE_FAILED));
 }
 
 /** Reopens a group whose merge failed. Does nothing if the merge has been retried already. */

@@ -200,8 +200,8 @@ interface Exchanges {
       readonly streams: readonly StreamWish[] | null;
       /** A random id. The first one becomes the log's origin, which is part of the id of each group with workspaces. */
       readonly nonce?: string;
-      /** Beside the settings, which must equal those that 0.5.0 opens the same group with. */
-      readonly hasDefaultRetries?: boolean;
+      /** Beside the settings, which must equal the stored ones when a group of release 0.5.0 is opened again. */
+      readonly hasDefaultRetries: boolean;
     },
     OpenedGroup,
   ];

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { type Authenticator, jwtAuthenticator, nkeyAuthenticator } from "@nats-io/transport-node";
 import { toError } from "../base/mishaps.js";
 import { present } from "../operations/observe/params.js";
-import { decodeText } from "../base/text-input.js";
+import { decodeStrictly } from "../base/text-input.js";
 import { connectNats, type NatsOptions } from "../tree/transport/connect-nats.js";
 import { jwtIn, seedIn } from "../tree/transport/login-files.js";
 import type { Transport } from "../tree/transport/transport.js";
@@ -128,8 +128,8 @@ function seedOf(text: string, flag: Flag, usage: string): Uint8Array {
 function pemOf(file: string | undefined, flag: Flag, usage: string): string | undefined {
   if (file === undefined) return undefined;
   const text = contentOf(file, flag, usage);
-  if (text.includes("-----BEGIN ")) return text.replaceAll(/^[ \t]+|[ \t]+$/gm, "");
-  throw new UsageError(`${nameOf(flag)} must be a PEM file, but has no line "-----BEGIN …"`, usage);
+  if (/^-----BEGIN /m.test(text)) return text;
+  throw new UsageError(`${nameOf(flag)} must be a PEM file, but no line starts with "-----BEGIN"`, usage);
 }
 
 function contentOf(file: string, flag: Flag, usage: string): string {
@@ -137,7 +137,7 @@ function contentOf(file: string, flag: Flag, usage: string): string {
   if (/-----BEGIN |^\s*(?:S[A-Z2-7]{57}|eyJ[\w-]*\.[\w-]{20,}\.[\w-]+)\s*$/.test(file))
     throw new UsageError(`${nameOf(flag)} must be the path of a file, not its content`, usage);
   try {
-    return decodeText(readFileSync(file));
+    return decodeStrictly(readFileSync(file));
   } catch (error) {
     throw new UsageError(`${nameOf(flag)} must be a readable file: ${toError(error).message}`, usage);
   }

@@ -13,10 +13,6 @@ export function formatBytes(bytes: number): string {
   return `${size.toLocaleString("en-US", { minimumFractionDigits: 1, maximumFractionDigits: 1 })} ${unit}`;
 }
 
-export function formatSeconds(ms: number): string {
-  return `${(ms / 1_000).toFixed(2)} s`;
-}
-
 export function formatTable(rows: readonly (readonly (string | number)[])[]): string {
   const widths = rows[0]?.map((_, column) => Math.max(...rows.map((row) => String(row[column] ?? "").length))) ?? [];
   const lines = rows.map((row) => row.map((cell, column) => String(cell).padEnd(widths[column] ?? 0)).join("  "));

@@ -1,6 +1,6 @@
 import { afterRepeats, ignoreRepeats } from "../base/repeated-signals.js";
 
-/** What a demo does when it is interrupted. */
+/** What a command does when it is interrupted. */
 export interface Interruption {
   readonly signal: AbortSignal;
   /** What the process is to end with after it. */
@@ -11,7 +11,7 @@ export interface Interruption {
 
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
-/** Signals end a demo in order; one that comes over a second later ends it at once. */
+/** Signals end a command in order; one that comes over a second later ends it at once. */
 export function interruptible(): Interruption {
   const controller = new AbortController();
   let exitCode = 1;
@@ -31,18 +31,4 @@ export function interruptible(): Interruption {
     for (const signal of signals) process.off(signal, interrupt);
   };
   return { signal: controller.signal, exitCode: () => exitCode, end };
-}
-
-/** Resolves to the exit code of `run`, or to that of the signal if `run` throws after an interruption. */
-export async function runInterruptibly(run: (signal: AbortSignal) => Promise<number>): Promise<number> {
-  const { signal, exitCode, end } = interruptible();
-  try {
-    return await run(signal);
-  } catch (error) {
-    if (!signal.aborted) throw error;
-    console.error("fractal-tree: interrupted");
-    return exitCode();
-  } finally {
-    end();
-  }
 }

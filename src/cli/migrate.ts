@@ -1,5 +1,4 @@
 /** `fractal-tree migrate`: creates or updates all tables of an application in PostgreSQL. */
-import { CachedStatements } from "../base/postgres/cached-statements.js";
 import { migrate, missingMigrations } from "../base/postgres/migrations.js";
 import { OptionalObjects } from "../base/postgres/optional-objects.js";
 import { quotedSchema } from "../base/postgres/schema-name.js";
@@ -13,7 +12,8 @@ const USAGE = "usage: fractal-tree migrate --storage URL [--schema NAME] [--json
 const HELP = `${USAGE}
 
 Creates or updates all tables of an application, for replicas that start with autoMigrate: false. Run it before each
-deploy, as a role that owns the schema or may create it. It is safe to repeat, and beside running replicas.
+deploy, as a role that owns the schema or may create it. It is safe to repeat, and beside running replicas of the same
+wire version. It waits for those of an older one to stop, so take your backup first.
 docs/reference/cli.md lists the privileges that the replicas' role needs.
 
 A migration, here or at a start, waits at most 100 ms for each lock that would hold up your statements, and then tries
@@ -62,7 +62,6 @@ async function migrateAll(session: SqlSession, schema: string): Promise<Migrated
   for (const [part, ledger] of Object.entries(LEDGERS)) {
     const applied = await missingMigrations(session, quotedSchema(schema), ledger);
     if (applied > 0) await migrate(session, quotedSchema(schema), ledger, { onBlocked });
-    await new CachedStatements(quotedSchema(schema), ledger.statements).create(session);
     parts.push({ part, version: ledger.migrations.length, applied });
   }
   const objects = Object.values(LEDGERS).flatMap((ledger) => ledger.optional ?? []);

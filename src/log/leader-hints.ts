@@ -15,7 +15,20 @@ export interface LeaderHints {
    * log alone. The source of the hints must call `checkLog` at each new suspicion.
    */
   suspicionOf(id: string): number | null;
+  /** True if the processes of an older wire version are already known to have stopped. */
+  readonly hasOutwaitedOlder: boolean;
+  /** Called once if the candidate waits because the leader has an older wire version. */
+  waitsForOlder(error: Error): void;
 }
+
+/** For a candidate that the root has chosen. The root has outwaited older processes, and knows nothing else of the log. */
+export const CHOSEN_BY_ROOT: LeaderHints = {
+  isLeaderHeard: () => false,
+  isLastChoice: () => false,
+  suspicionOf: () => null,
+  hasOutwaitedOlder: true,
+  waitsForOlder: () => {},
+};
 
 export interface HintedReader extends LogReader {
   readonly hints?: LeaderHints | undefined;

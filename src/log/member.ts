@@ -3,7 +3,9 @@ import { Candidate, type CandidateAction, type Reading, type Takeover } from "..
 import { Footprint } from "../../machines/log/footprint.js";
 import type { Sent } from "../../machines/log/holding.js";
 import type { LogRecord, Place } from "../../machines/log/record.js";
-import { LogDamagedError, LogTooNewError, TermOverError } from "../base/errors.js";
+import { LogDamagedError, LogTooNewError, LogUnavailableError, TermOverError } from "../base/errors.js";
+import { surface } from "../base/mishaps.js";
+import { UPGRADE_STEP } from "../base/upgrade-step.js";
 import { Alarm } from "../base/time/alarm.js";
 import type { Clock, Random } from "../base/time/clock.js";
 import type { Decide } from "./decisions.js";
@@ -63,6 +65,7 @@ export class Member implements HintedReader {
   /** What it knows is wrong, until the log begins anew. */
   #isStale = false;
   #isStanding = false;
+  #hasReportedOlder = false;
   /** The holder before the latest claim that counts; empty after a resignation. */
   #formerHolder = "";
   #error: Error | null = null;
@@ -191,13 +194,14 @@ export class Member implements HintedReader {
     const decoded = decodeRecord(bytes);
     if (decoded === null) return;
     if ("format" in decoded) return this.#standBack(decoded.format);
-    const { record, content } = decoded;
+    const { record, content, isOlder } = decoded;
     if (this.#isUnread) this.#beginWith(record, content);
     if (this.#isUnread) return;
     // Records arrive again, so an error that was reported after catching up has passed.
     if (this.isCaughtUp) this.#error = null;
     const { holder } = this.place;
     const reading = this.#candidate.read(record, this.#options.clock.now(), this.#log.lagMs);
+    if (isOlder && this.hints?.hasOutwaitedOlder !== true) this.#readOlder(reading);
     if (reading.verdict === "counts" && record.kind === "lead") this.#formerHolder = holder;
     if (reading.verdict === "odd") this.#log.check();
     if (reading.verdict === "counts") this.#author = author;
@@ -258,6 +262,19 @@ export class Member implements HintedReader {
     if (this.#log.incomplete === undefined) return this.failed(new LogDamagedError(this.#options.name));
     this.#isStale = true;
     this.#log.incomplete();
+  }
+
+  /** A record that counts after the log was read shows that its writer still runs. */
+  #readOlder({ verdict }: Reading<Outgoing>): void {
+    const { name, clock } = this.#options;
+    this.#candidate.readOlder(clock.now());
+    const isHeld = verdict === "counts" && this.isCaughtUp && this.place.holder !== "";
+    if (!isHeld || !this.#isStanding || this.#hasReportedOlder) return;
+    this.#hasReportedOlder = true;
+    const holder = candidateOf(this.place.holder);
+    const error = new LogUnavailableError(name, `${holder} holds it with fractal-tree 0.12 or earlier`, UPGRADE_STEP);
+    if (this.hints === undefined) surface(error, "an election waits");
+    else this.hints.waitsForOlder(error);
   }
 
   /** Nobody who does not understand all records knows the log's state. */

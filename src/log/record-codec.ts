@@ -20,6 +20,8 @@ export interface SnapshotPart {
 export interface Decoded {
   readonly record: LogRecord;
   readonly content: Content | null;
+  /** Its writer had an older wire version, and cannot read this release's records. */
+  readonly isOlder: boolean;
 }
 
 /** Written by a newer version of this package. */
@@ -27,8 +29,13 @@ export interface Newer {
   readonly format: number;
 }
 
-/** Since 2 a run may have several changes. Records of 1 are read as they are. */
-const FORMAT = 2;
+/**
+ * Records of all formats are read alike. Since 2 a run may have several changes. 3 marks wire version 5, so that older
+ * processes stop when they read it.
+ */
+const FORMAT = 3;
+/** A question changes nothing, and must not stop an older holder: its answer shows that it still runs. */
+const ASK_FORMAT = 2;
 const KINDS = ["ask", "lead", "resign", "write"] as const;
 const STEPS = ["first", "next", "last"] as const;
 
@@ -44,7 +51,7 @@ const reader = new Reader();
 
 export function encodeRecord(record: LogRecord, content: Content | null = null): Uint8Array {
   writer.list(FIELDS[record.kind] + (content?.decisions.length ?? 0));
-  writer.int(FORMAT);
+  writer.int(record.kind === "ask" ? ASK_FORMAT : FORMAT);
   writer.int(KINDS.indexOf(record.kind));
   writer.text(record.by);
   if (record.kind === "ask") return writer.take();
@@ -95,6 +102,11 @@ function readRecord(): Decoded | Newer {
   const length = reader.list();
   const format = reader.uint();
   if (format > FORMAT) return { format };
+  const { record, content } = readFields(length);
+  return { record, content, isOlder: format < FORMAT && record.kind !== "ask" };
+}
+
+function readFields(length: number): Pick<Decoded, "record" | "content"> {
   const kind = KINDS[reader.uint()];
   if (kind === undefined || length < FIELDS[kind]) throw UNREADABLE;
   const by = reader.text(WRITER_LENGTH_MAX);

@@ -73,7 +73,7 @@ export class RootSettings {
   }
 
   /** A machine has no state of its own, so replacing its functions changes its limits and nothing else. */
-  apply({ revision, values, declarations = {}, isIncomplete }: AppliedSettings): void {
+  apply({ revision, values, declarations, isIncomplete }: AppliedSettings): void {
     if (revision <= this.#revision) return;
     this.#revision = revision;
     const limits = this.#source.limitsOf(isIncomplete ? { ...this.#lenient, ...values } : values);

@@ -62,6 +62,7 @@ export class TaskAdapter implements ServiceAdapter {
   }
 
   open(): Promise<void> | undefined {
+    this.#port.backlog?.onLead?.();
     return this.#feeder?.open();
   }
 

@@ -139,7 +139,7 @@ export interface Tasks {
    * Sets the due time of a `delayed` task: one that was created for later, is snoozed or waits for a retry. Resolves
    * with false, and changes nothing, if the task is in any other state or does not exist.
    *
-   * @throws InvalidOptionError, RequestRefusedError (`ROOT_TOO_OLD`)
+   * @throws InvalidOptionError
    * @example
    * ```ts
    * await tasks(node).reschedule("reminder-7", { delayMs: 0 });
@@ -155,7 +155,7 @@ export interface Tasks {
    * Deletes an ended task with its input, result, checkpoints and failures, and frees its id and idempotency key. Resolves with
    * whether the task existed. The audit log keeps its entries about the task until `trailMs` has passed.
    *
-   * @throws RequestRefusedError (`NOT_ENDED`; `STILL_AWAITED` if an actor or a workflow step still waits for its result; `ROOT_TOO_OLD`)
+   * @throws RequestRefusedError (`NOT_ENDED`; `STILL_AWAITED` if an actor or a workflow step still waits for its result)
    */
   delete(id: string, options?: TaskActionOptions): Promise<boolean>;
   /** Cancels all unfinished tasks that match, and counts them. The selection must not be empty. Not atomic. */
@@ -275,7 +275,7 @@ export interface Tasks {
    * Enqueues a task for any worker that can run it. Resolves once the task is in the root's log. After a
    * WaitTimeoutError the task may still be created, so repeat the call with the same `id`.
    *
-   * @throws RequestRefusedError (`TOO_LARGE`, `TOO_MANY_TASKS`, `ROOT_TOO_OLD`; with `ifUnrunnable` also `NO_HANDLER`,
+   * @throws RequestRefusedError (`TOO_LARGE`, `TOO_MANY_TASKS`; with `ifUnrunnable` also `NO_HANDLER`,
    * `UNKNOWN_CAPABILITY`, `NOT_ABLE`), NotHostedError, InvalidOptionError
    * @example
    * ```ts

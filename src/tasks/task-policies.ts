@@ -30,7 +30,7 @@ const RETRY_FIELDS = [
   "nonRetryable",
 ] as const;
 
-/** The first two fields are stored under their older names, which every root understands. */
+/** The first two fields are stored as terms of their own, `attemptsMax` and `backoffMs`. */
 export function toRetryTerms(retry: TaskRetry): Partial<TaskWish> {
   known("retry", record("retry", retry), RETRY_FIELDS);
   const { maxAttempts, initialDelayMs, maxDelayMs, exponentialBase, jitter, nonRetryable } = retry;

@@ -64,7 +64,7 @@ export async function loadHistory(
   return changes.map(shownChange);
 }
 
-/** Leaves out what is stored only for older releases. */
+/** Leaves out the seal, and the placeholders that releases 0.6.0 to 0.12.0 have stored. */
 function shownChange(change: RunChange): RunChange {
   const steps = change.steps.filter(({ isPlaceholder }) => isPlaceholder !== true);
   return unsealChange({ ...change, steps });

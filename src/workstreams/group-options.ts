@@ -78,7 +78,7 @@ function resolveIsolation({ target = null, ignore = [], gitignore = false, ...op
   return {
     target: target === null ? null : resolve(text("target", target)),
     ignore: [...new Set([...ALWAYS_IGNORED, ...ignore])],
-    // Left out when off, so that the settings equal those that an earlier release opens the group with.
+    // Left out when off, so that the settings equal the stored ones of a group that release 0.1.0 has opened.
     ...(flag("gitignore", gitignore) && { gitignore }),
     workspace: oneOf("workspace", options.workspace ?? "isolated", WORKSPACE_TYPES),
     fileAccess: oneOf("fileAccess", options.fileAccess ?? "exclusive_write", FILE_ACCESSES),
@@ -103,7 +103,10 @@ function resolveRecovery(options: GroupOptions) {
   };
 }
 
-/** Workers of earlier releases lack this capability. They would take a pattern for a name, and merge what it matches. */
+/**
+ * Every worker has this capability. The streams that releases up to 0.12.0 have stored need it if their group ignores a
+ * pattern, and a stream that is registered again must equal its stored self.
+ */
 export const KNOWS_PATTERNS = { workstreamPatterns: true } as const;
 
 export function toStreamWishes(streams: readonly WorkstreamOptions[], settings?: GroupSettings): readonly StreamWish[] {

@@ -18,112 +18,77 @@ const states = {
   vault: { id: "vault", route: {} },
 };
 
-/** Its code names the event, so it is closed without the option. */
-const naming: AnyStateMachine = createMachine({
-  id: "naming",
-  initial: "home",
-  on: { pin: { actions: raise(routeTo("vault")) } },
-  states,
-});
-/** Only a helper names the event, so it is open without the option. */
-const hiding: AnyStateMachine = createMachine({
-  id: "hiding",
+const kiosk: AnyStateMachine = createMachine({
   initial: "home",
   on: { pin: { actions: raise(() => routeTo("vault")) } },
   states,
 });
+const ONLY_HELP = `callers can route this machine to only "#help"; to open a state, list its id in the machine's option routes`;
 
 interface Running {
   readonly send: (event: object) => Promise<{ readonly value: unknown }>;
-  readonly warnings: string[];
-}
-
-function recorder() {
-  const warnings: string[] = [];
-  const warn = (fields: object, message: string): void => {
-    if ("event" in fields && fields.event === "machine.routesUnlisted") warnings.push(message);
-  };
-  return { warnings, logger: { debug() {}, info() {}, warn, error() {} } };
 }
 
 type Run = (machine: AnyStateMachine, options: object, use: (running: Running) => Promise<void>) => Promise<void>;
 
-/** Each runs two machines of the definition, and gives the first. */
 const KINDS: Record<string, Run> = {
   async supervised(machine, machineOptions, use) {
-    const { warnings, logger } = recorder();
-    const children = ["a", "b"].map((id) => ({ id, machine, machineOptions }));
-    await using root = createNode({ path: "mall", transport: memoryTransport(), logger, children });
+    const children = [{ id: "a", machine, machineOptions }];
+    await using root = createNode({ path: "mall", transport: memoryTransport(), logger: "silent", children });
     await root.start();
     await root.until("SYNCHRONIZED");
-    await use({ send: (event) => machineAt(root, "mall.a").send(event), warnings });
+    await use({ send: (event) => machineAt(root, "mall.a").send(event) });
   },
   async live(machine, options, use) {
-    const { warnings, logger } = recorder();
-    await using app = await testApp({ name: "mall", logger });
+    await using app = await testApp({ name: "mall", logger: "silent" });
     const actors = app.live.of(liveKind("kiosk", machine, options));
-    for (const id of ["a", "b"]) await actors.start(id, undefined);
-    await use({ send: (event) => actors.send("a", event), warnings });
+    await actors.start("a", undefined);
+    await use({ send: (event) => actors.send("a", event) });
   },
   async durable(machine, options, use) {
-    const { warnings, logger } = recorder();
     const kind = actorKind("kiosk", machine, options);
-    await using app = await testApp({ name: "mall", logger, actors: [kind] });
-    for (const id of ["a", "b"]) await app.actors.of(kind).create(id, undefined);
-    await use({ send: (event) => app.actors.of(kind).send("a", event), warnings });
+    await using app = await testApp({ name: "mall", logger: "silent", actors: [kind] });
+    await app.actors.of(kind).create("a", undefined);
+    await use({ send: (event) => app.actors.of(kind).send("a", event) });
   },
 };
 
 describe.runIf(XSTATE_HAS.routes).each(Object.entries(KINDS))("a %s machine", (_, run) => {
-  it.each([naming, hiding])("takes only listed routes from callers, and all of its own ($id)", (machine) =>
-    run(machine, { routes: ["help"] }, async ({ send, warnings }) => {
-      await expect(send(routeTo("vault"))).rejects.toThrow("does not list the state");
-      await expect(send({ type: "xstate.route", to: ["#help"] })).rejects.toThrow(/does not list the state.*"#help"/);
+  it("takes only listed routes from callers, and all of its own", () =>
+    run(kiosk, { routes: ["help"] }, async ({ send }) => {
+      await expect(send(routeTo("vault"))).rejects.toThrow(ONLY_HELP);
+      await expect(send({ type: "xstate.route", to: ["#help"] })).rejects.toThrow(ONLY_HELP);
       expect(await send(routeTo("help"))).toMatchObject({ value: "help" });
       expect(await send({ type: "pin" })).toMatchObject({ value: "vault" });
-      expect(warnings).toEqual([]);
+    }));
+
+  it.each([{}, { routes: [] }])("takes only its own routes with %j", (options) =>
+    run(kiosk, options, async ({ send }) => {
+      await expect(send(routeTo("help"))).rejects.toThrow("to no state; to open a state, list its id");
+      expect(await send({ type: "pin" })).toMatchObject({ value: "vault" });
     }),
   );
-
-  it("takes no route with an empty list", () =>
-    run(hiding, { routes: [] }, async ({ send }) => {
-      await expect(send(routeTo("help"))).rejects.toThrow("lists no state");
-    }));
 
   it("checks the output of its schema", () => {
     const swap = (to: string): string => (to === "#help" ? "#vault" : "#help");
     const events = z.object({ type: z.string(), to: z.string().transform(swap) });
-    return run(naming, { routes: ["help"], events }, async ({ send }) => {
-      await expect(send(routeTo("help"))).rejects.toThrow("does not list the state");
+    return run(kiosk, { routes: ["help"], events }, async ({ send }) => {
+      await expect(send(routeTo("help"))).rejects.toThrow(ONLY_HELP);
       expect(await send(routeTo("vault"))).toMatchObject({ value: "help" });
     });
   });
-
-  it.each([
-    [naming, "callers cannot route the machine naming to help, vault"],
-    [hiding, "callers can route the machine hiding to help, vault"],
-  ])("warns once without the option (%#)", (machine, text) =>
-    run(machine, {}, async ({ warnings }) => {
-      expect(warnings).toEqual([expect.stringContaining(text)]);
-    }),
-  );
-
-  it("does not warn without routable states", () =>
-    run(createMachine({}), {}, async ({ warnings }) => {
-      expect(warnings).toEqual([]);
-    }));
 
   it.each([{ routes: ["#help"] }, { routes: ["touched"] }, { routes: "help" }, { routes: [7] }])(
     "rejects %j",
     async (options) => {
       const use = vi.fn<() => Promise<void>>();
-      await expect(run(hiding, options, use)).rejects.toMatchObject({ code: "INVALID_OPTION" });
+      await expect(run(kiosk, options, use)).rejects.toMatchObject({ code: "INVALID_OPTION" });
     },
   );
 });
 
 it.runIf(XSTATE_HAS.routes)("limits the messages of other actors", async () => {
-  const kiosks = actorKind("kiosk", hiding, { routes: ["help"] });
+  const kiosks = actorKind("kiosk", kiosk, { routes: ["help"] });
   const entry = [sendToActor(kiosks, "a", routeTo("vault")), sendToActor(kiosks, "a", { type: "touch" })];
   const guides = actorKind("guide", createMachine({ entry }));
   await using app = await testApp({ name: "mall", logger: "silent", actors: [kiosks, guides] });
@@ -136,9 +101,9 @@ it.runIf(XSTATE_HAS.routes).each([{}, { events: z.looseObject({ type: z.string()
   "limits broadcasts (%#)",
   async (options) => {
     await using app = await testApp({ name: "mall", logger: "silent" });
-    const kiosks = app.live.of(liveKind("kiosk", naming, { ...options, routes: ["help"] }));
+    const kiosks = app.live.of(liveKind("kiosk", kiosk, { ...options, routes: ["help"] }));
     await (await kiosks.start("a", undefined)).join("all");
-    await expect(kiosks.room("all").broadcast(routeTo("vault"))).rejects.toThrow("does not list the state");
+    await expect(kiosks.room("all").broadcast(routeTo("vault"))).rejects.toThrow(ONLY_HELP);
     await kiosks.room("all").broadcast(routeTo("help"));
     await kiosks.until("a", "help");
   },
@@ -148,7 +113,7 @@ it.runIf(XSTATE_HAS.routes)("opens a state of a child machine that gets the even
   const machine = createMachine({
     invoke: {
       id: "pages",
-      src: hiding,
+      src: kiosk,
       onSnapshot: { guard: ({ event }) => (event.snapshot as AnyMachineSnapshot).matches("help"), target: ".helping" },
     },
     on: { "xstate.route": { actions: forwardTo("pages") } },
@@ -156,7 +121,7 @@ it.runIf(XSTATE_HAS.routes)("opens a state of a child machine that gets the even
     states: { idle: {}, helping: {} },
   });
   return KINDS["supervised"]?.(machine, { routes: ["help"] }, async ({ send }) => {
-    await expect(send(routeTo("vault"))).rejects.toThrow("does not list the state");
+    await expect(send(routeTo("vault"))).rejects.toThrow(ONLY_HELP);
     await send(routeTo("help"));
     expect(await send({ type: "touch" })).toMatchObject({ value: "helping" });
   });
@@ -164,13 +129,13 @@ it.runIf(XSTATE_HAS.routes)("opens a state of a child machine that gets the even
 
 it.runIf(XSTATE_HAS.routes)("decides what the gateway, testActor and charts offer", async () => {
   const events = { "xstate.route": z.object({ to: z.enum(["#help"]) }) };
-  const open = actorKind("kiosk", naming, { routes: ["help"] });
-  const closed = actorKind("kiosk", hiding, { routes: [] });
+  const open = actorKind("kiosk", kiosk, { routes: ["help"] });
+  const closed = actorKind("kiosk", kiosk, { routes: [] });
   expect(expose(open, { allow: () => true, events }).kind).toBe(open);
   expect(() => expose(closed, { allow: () => true, events })).toThrow("lists no state");
-  await expect(testActor(open, { events: [routeTo("vault")] })).rejects.toThrow("does not list the state");
-  expect(describeMachine(naming, ["help"]).events).toEqual(["pin", "touch", "xstate.route"]);
-  expect(describeMachine(hiding, []).events).toEqual(["pin", "touch"]);
+  await expect(testActor(open, { events: [routeTo("vault")] })).rejects.toThrow(ONLY_HELP);
+  expect(describeMachine(kiosk, ["help"]).events).toEqual(["pin", "touch", "xstate.route"]);
+  expect(describeMachine(kiosk, []).events).toEqual(["pin", "touch"]);
 });
 
 describe.runIf(XSTATE_HAS.routes)("with XState 5.31.0, which ignores the named guard of a route", () => {
@@ -189,9 +154,4 @@ describe.runIf(XSTATE_HAS.routes)("with XState 5.31.0, which ignores the named g
     for (const machine of [withGuard(() => false), later])
       expect(liveKind("kiosk", machine, { routes: ["vault"] }).settings.routes).toEqual(["vault"]);
   });
-
-  it("the warning says so", () =>
-    KINDS["live"]?.(withGuard("never"), {}, async ({ warnings }) => {
-      expect(warnings).toEqual([expect.stringContaining("install 5.31.1 or later")]);
-    }));
 });

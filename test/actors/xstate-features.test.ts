@@ -39,11 +39,12 @@ const kiosk = setup({ types: { events: {} as { type: "touch" } }, guards: { hasK
     service: { id: "service", route: { guard: "hasKey" } },
   },
 });
-const kiosks = actorKind("kiosk", kiosk);
+const OPEN = { routes: ["menu", "service"] };
+const kiosks = actorKind("kiosk", kiosk, XSTATE_HAS.routes ? OPEN : {});
 
 /** Both return the machine's `send` and `get`. */
-async function supervised(machine: AnyStateMachine) {
-  const children = [{ id: "m", machine }];
+async function supervised(machine: AnyStateMachine, machineOptions = {}) {
+  const children = [{ id: "m", machine, machineOptions }];
   const root = createNode({ path: "mall", transport: memoryTransport(), logger: "silent", children });
   onTestFinished(() => root.stop());
   await root.start();
@@ -52,8 +53,8 @@ async function supervised(machine: AnyStateMachine) {
   return { send: (event: object) => handle.send(event), get: () => handle.get() };
 }
 
-async function durable(machine: AnyStateMachine) {
-  const kind = actorKind("m", machine);
+async function durable(machine: AnyStateMachine, options = {}) {
+  const kind = actorKind("m", machine, options);
   const app = await testApp({ ...OPTIONS, actors: [kind] });
   onTestFinished(async () => app[Symbol.asyncDispose]());
   const actors = app.actors.of(kind);
@@ -68,9 +69,9 @@ describe.each([
   it.runIf(XSTATE_HAS.routes)(
     "takes a route unless its guard forbids it, and rejects XState's other events",
     async () => {
-      const { send } = await start(kiosk);
+      const { send } = await start(kiosk, OPEN);
       expect(await send(SERVICE)).toMatchObject({ value: "home" });
-      expect(await send({ type: "xstate.route" })).toMatchObject({ value: "home" });
+      await expect(send({ type: "xstate.route" })).rejects.toThrow("option routes");
       expect(await send(MENU)).toMatchObject({ value: "menu" });
       for (const type of ["xstate.stop", "xstate.route.menu", "xstate.done.actor.a"])
         await expect(send({ type })).rejects.toThrow("reserved for XState");
@@ -170,7 +171,7 @@ describe.each([
 describe.runIf(XSTATE_HAS.routes)("xstate.route", () => {
   it("arrives from sendToNode", async () => {
     const machine = createMachine({ on: { touch: { actions: sendToNode("kiosk", MENU) } } });
-    const children = [{ id: "kiosk", machine: kiosk }];
+    const children = [{ id: "kiosk", machine: kiosk, machineOptions: OPEN }];
     await using root = createNode({ path: "mall", transport: memoryTransport(), logger: "silent", machine, children });
     await root.start();
     await root.until("SYNCHRONIZED");
@@ -185,7 +186,7 @@ describe.runIf(XSTATE_HAS.routes)("xstate.route", () => {
     await app.actors.of(guide).create("g");
     await app.actors.of(kiosks).until("a", "menu");
 
-    const screens = app.live.of(liveKind("screen", kiosk));
+    const screens = app.live.of(liveKind("screen", kiosk, OPEN));
     await screens.start("a");
     expect(await screens.send("a", MENU)).toMatchObject({ value: "menu" });
   });
@@ -213,14 +214,17 @@ describe.runIf(XSTATE_HAS.routes)("xstate.route", () => {
 
   it("is a sample for testActor and testNode", async () => {
     expect(await testActor(kiosks, { events: [MENU] })).toMatchObject({ unreached: ["service"] });
-    const report = await testNode<typeof kiosk>((here) => createNode({ path: "mall", machine: kiosk, ...here }), {
-      events: [MENU],
-    });
+    const report = await testNode<typeof kiosk>(
+      (here) => createNode({ path: "mall", machine: kiosk, machineOptions: OPEN, ...here }),
+      {
+        events: [MENU],
+      },
+    );
     expect(report).toMatchObject({ unreached: ["service"] });
   });
 
   it("is shown to operators as an event of callers, with the guard that was written", () => {
-    const chart = describeMachine(kiosk);
+    const chart = describeMachine(kiosk, OPEN.routes);
     expect(chart.events).toEqual(["xstate.route"]);
     expect(chart.transitions.map(({ guard }) => guard)).toEqual([null, "hasKey"]);
     expect(takesEvents(chart, ["home"])).toBe(true);

@@ -85,15 +85,6 @@ describe.each([
     await settle(Promise.all([cancelling, starting]));
     expect(mail).not.toHaveBeenCalled();
   });
-
-  it("cancelMany continues under a root that knows no selections, and leaves later tasks", async () => {
-    const { tasks, settle, stateOf } = await withMails(count, hasBacklog);
-    interceptPages(async () => ({ type: "bulk.unknown" }) as unknown as TaskRequest);
-    const calls = [tasks.cancelMany({ type: "mail" }), tasks.create({ type: "mail", id: "later" })];
-
-    expect((await settle(Promise.all(calls)))[0]).toEqual({ count });
-    expect(await stateOf("later")).toBe("waiting");
-  });
 });
 
 it("a pause waits for cancelMany only behind a resume", async () => {

@@ -1,7 +1,7 @@
 /** User code that reads an `AsyncLocalStorage` gets its own caller's value or none, on every storage and transport. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { createNode, inProcess, machineAt, memoryTransport, type NodeFactory } from "fractal-tree";
+import { createNode, machineAt, memoryTransport, type NodeFactory } from "fractal-tree";
 import { actorKind, type App, type AppOptions, liveKind, startApp } from "fractal-tree/app";
 import { workstreams } from "fractal-tree/services";
 import { item, serveSteps, workSteps } from "fractal-tree/workflows";
@@ -250,7 +250,7 @@ describe("a node", () => {
     await asEach((id) =>
       node.startChild({
         id,
-        start: inProcess(({ path, transport }) => read("starter", id) && createNode({ path, transport })),
+        start: ({ path, transport }) => read("starter", id) && createNode({ path, transport }),
       }),
     );
     expect(seenAt("starter")).toEqual(USERS);
@@ -260,11 +260,11 @@ describe("a node", () => {
     const supervision = { strategy: "one_for_all" } as const;
     await using node = createNode({ path: "shop", transport: memoryTransport(), supervision, logger: "silent" });
     await node.start();
-    const start = inProcess(({ id, path, transport }) => {
+    const start: NodeFactory = ({ id, path, transport }) => {
       read("starter", id);
       if (id === USERS[0]) throw new Error("no database");
       return createNode({ path, transport });
-    });
+    };
     await asEach((id) => node.startChild({ id, start }).catch(String));
     expect(await leaksAt("starter")).toEqual([]);
   });

@@ -1,5 +1,5 @@
 /** An application whose root has sites as children. */
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import { actors } from "../../src/actors/cluster/actors.js";
 import { startApp } from "../../src/app.js";
 import { stores } from "../../src/coordination/store/store.js";
@@ -122,11 +122,12 @@ it("logs the rejection of an async extend", async () => {
   expect(warnings.map(({ message }) => message)).toEqual([expect.stringContaining("parts.root.extend")]);
 });
 
-it("only warns of an extend that is no function", async () => {
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  await using _ = await starters[0][1]({ parts: { root: { extend: 5 } } });
-  expect(String(warn.mock.calls[0]?.[0])).toContain("parts.root.extend must be a function");
+it.each([
+  ["extend", 5],
+  ["authorizeActors", true],
+])("rejects parts.root.%s: %s", async (name, value) => {
+  const error = await failureOf(starters[0][1]({ parts: { root: { [name]: value } } }));
+  expect(error).toMatchObject({ code: "INVALID_OPTION", option: `parts.root.${name}` });
 });
 
 it.each([

@@ -1,8 +1,6 @@
 /** What a replica takes from the others while it starts or drains, in simulated processes. */
 import { createMachine, fromPromise } from "xstate";
-import { assert, describe, expect, it } from "vitest";
-import type { HostEntry } from "../../machines/actors/hosts.js";
-import { wantsShards } from "../../machines/actors/placement.js";
+import { describe, expect, it } from "vitest";
 import { memoryActors } from "../../src/actors/state/memory.js";
 import { actorKind, type App } from "../../src/app.js";
 import { sleep } from "../../src/base/async/sleep.js";
@@ -270,20 +268,5 @@ describe.each([
     await shop.world.run(1_000);
     expect(await shop.shardsOf(leaving)).toEqual([SHARDS]);
     expect(await shop.shardsOf(await shop.started(), leaving)).toEqual([SHARDS, 0]);
-  });
-});
-
-describe("where 0.4.0 reports no phases", () => {
-  const listed = (path: string, isEligible: boolean) => ({ path, isEligible }) as HostEntry;
-
-  it("a starting host takes shards only if no other host is eligible", () => {
-    const host = { path: "a", phase: "starting", isEligible: false } as const;
-    assert.isFalse(wantsShards(host, [listed("b", true)]));
-    assert.isTrue(wantsShards(host, [listed("b", false)]));
-  });
-
-  it("one of two starting hosts that stepped in together stays", () => {
-    assert.isTrue(wantsShards({ path: "a", phase: "starting", isEligible: true }, [listed("b", true)]));
-    assert.isFalse(wantsShards({ path: "b", phase: "starting", isEligible: true }, [listed("a", true)]));
   });
 });

@@ -1,37 +1,39 @@
 import { describe, expect, it } from "vitest";
-import { decodeText, encodingProblem, positionOf, quoteInput } from "../../src/base/text-input.js";
+import { decodeStrictly, decodeText, parseJsonText, quoteInput } from "../../src/base/text-input.js";
+import { ORDINARY_FILES, OTHER_ENCODINGS } from "./saved-files.js";
 
-const TEXT = "root: café 🌳\nlogLevel: warn\n";
+const TEXT = "root: café\nlogLevel: warn\n";
 
 describe("decodeText", () => {
-  const encoders = {
-    "a string": (text: string) => text,
-    "UTF-8": (text: string) => Buffer.from(text),
-    "UTF-16 LE": (text: string) => Buffer.from(text, "utf16le"),
-    "UTF-16 BE": (text: string) => Buffer.from(text, "utf16le").swap16(),
-  };
-
-  it.each(Object.entries(encoders))("reads %s with any line end, with or without a mark", (_, encode) => {
-    for (const mark of ["", "\uFEFF"])
-      for (const end of ["\n", "\r\n", "\r"]) expect(decodeText(encode(mark + TEXT.replaceAll("\n", end)))).toBe(TEXT);
-  });
-
-  it("reads inputs that are shorter than a mark", () => {
-    expect([[], [0x31], [0x31, 0]].map((bytes) => decodeText(Uint8Array.from(bytes)))).toEqual(["", "1", "1"]);
+  it("keeps the valid lines around a byte that is not UTF-8", () => {
+    expect(decodeText(Buffer.from(TEXT, "latin1"))).toBe("root: caf\uFFFD\nlogLevel: warn\n");
   });
 });
 
-describe("encodingProblem", () => {
-  it("finds nothing in valid text", () => {
-    expect(encodingProblem(TEXT)).toBeUndefined();
+describe("decodeStrictly", () => {
+  it.each(ORDINARY_FILES)("reads %s as bytes and as a string", (_, save) => {
+    expect([decodeStrictly(save(TEXT)), decodeStrictly(save(TEXT).toString())]).toEqual([TEXT, TEXT]);
   });
 
-  it("names the line of a Latin-1 byte", () => {
-    expect(encodingProblem(decodeText(Buffer.from("a\r\ncafé", "latin1")))).toMatch(/^line 2 .* UTF-8/);
+  it.each(OTHER_ENCODINGS)("rejects %s", (_, save) => {
+    expect(() => decodeStrictly(save(TEXT))).toThrow(/^it is not UTF-8 text; save it as UTF-8$/);
   });
 
-  it("recognizes UTF-16 that was read as UTF-8", () => {
-    expect(encodingProblem(Buffer.from(TEXT, "utf16le").toString())).toContain("UTF-16");
+  it("rejects UTF-16 whose bytes are also valid UTF-8", () => {
+    expect(() => decodeStrictly(Buffer.from("root: shop", "utf16le"))).toThrow("not UTF-8");
+  });
+});
+
+describe("parseJsonText", () => {
+  it.each([
+    ["", "it is empty"],
+    ['{\r\n"a":1 "hunter2":2}', "line 2, column 7: it has a syntax error"],
+    ['{"a":"hunter2",}', "line 1, column 16: it has a syntax error"],
+    ['// hunter2\n{"a":1}', "it has a syntax error"],
+    ['{"a":hunter2}', "it has a syntax error"],
+    ["x at position 2025", "it has a syntax error"],
+  ])("rejects %j without quoting it", (input, start) => {
+    expect(() => parseJsonText(input)).toThrow(new RegExp(`^${start}(?!.*unter)`));
   });
 });
 
@@ -42,11 +44,5 @@ describe("quoteInput", () => {
 
   it("cuts a long text and gives its length", () => {
     expect(quoteInput("x".repeat(1_000_000), 3)).toBe('"xxx"… (1000000 characters)');
-  });
-});
-
-describe("positionOf", () => {
-  it("counts lines and columns from 1", () => {
-    expect(positionOf("ab\ncd", 4)).toEqual({ line: 2, column: 2 });
   });
 });

@@ -27,7 +27,7 @@ const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --depl
   --faults A,B  with --app: only these kinds of fault, each at least once
   --seeds N     with --app: so many seeds in a row, counting up from --seed
   --storage S   with --app: postgres or folder (default: the seed chooses)
-  --library DIR with --app: the replicas use the built package in this folder, such as an earlier release
+  --library DIR with --app: the replicas use the built package in this folder, such as another checkout
   --judge DIR   with --app: judges the journals of an earlier run again, and runs nothing
   --minutes N   how long there are faults (default 5)
   --seed N      of the faults and of the tree's settings (default: a random one); load and timing differ in each run

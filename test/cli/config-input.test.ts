@@ -3,11 +3,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, it, vi } from "vitest";
-import { environment } from "../../src/cli/environment.js";
+import { boardLimits, environment } from "../../src/cli/environment.js";
 import { parseJsonInput } from "../../src/cli/json-input.js";
 import { serve } from "../../src/cli/serve/command.js";
 import { openConfigFile, readConfig } from "../../src/cli/serve/config.js";
 import { textOf } from "../../src/base/mishaps.js";
+import { ORDINARY_FILES, OTHER_ENCODINGS } from "../base/saved-files.js";
 import { runCli } from "./run-cli.js";
 import { needsPosix } from "../support/needs-posix.js";
 
@@ -47,8 +48,10 @@ describe("a mistake prints no secret", () => {
     [`logLevel: ${URL_WITH_SECRET}`, "logLevel must be one of"],
     [`log: { servers: "nats://hunter2secret@a" }`, "log.servers must be one of the options"],
     ["NATS_PASSWORD=hunter2secret", "contains only a string"],
-    ["dashboard:\n  token: *hunter2secret", "line 2, column 10: an alias (*) has no anchor"],
-    ["dashboard:\n  token: !hunter2secret", "line 2: a value starts with an unknown tag"],
+    ["dashboard:\n  token: *hunter2secret", "an alias (*) has no anchor"],
+    ["dashboard:\n  token: !hunter2secret", "line 2, column 10: a value starts with an unknown tag"],
+    ["```yaml\ndashboard: { token: hunter2secret }\n```", "line 1, column 1"],
+    ["dashboard:\n\ttoken: hunter2secret", "line 2, column 1: a tab is used for indentation"],
     ["dashboard:\n  token: |hunter2secret", "line 2"],
     ['dashboard:\n  token: "a"hunter2secret', "line 2"],
     ['dashboard:\n  token: "\\Uhunter2secret"', "backslash"],
@@ -76,9 +79,19 @@ describe("a mistake prints no secret", () => {
 });
 
 describe("a config file", () => {
+  const SETTINGS = "# café\nroot: depot\nlogLevel: warn\n";
+
+  it.each(ORDINARY_FILES)("is read from %s", async (_, save) => {
+    expect(await check(save(SETTINGS))).toBe("the settings of the root depot are valid");
+  });
+
+  it.each(OTHER_ENCODINGS)("is rejected in %s", async (_, save) => {
+    expect(await check(save(SETTINGS))).toBe(
+      "FILE must be a file of YAML or JSON: it is not UTF-8 text; save it as UTF-8",
+    );
+  });
+
   it.each([
-    Buffer.from("\uFEFFroot: depot\r\nlogLevel: warn\r\n", "utf16le"),
-    "logLevel: warn\rroot: depot\r",
     '\uFEFF{ "root": "depot", }',
     "root: depot\nservices:\n  store:\n    # keysMax: 5\nnode:\n  children:\n    # - id: a\npostgres:\n  # schema: a",
   ])("is read from %j", async (content) => {
@@ -114,10 +127,18 @@ describe("a config file", () => {
     expect(output).not.toContain("are valid");
   });
 
-  it.each(["[]", "{ a: 1 }"])("is rejected if aliases multiply %s", async (leaf) => {
-    const level = (parts: string): string => (leaf === "[]" ? `[${parts}]` : `{ <<: [${parts}] }`);
-    const lines = Array.from({ length: 50 }, (_, n) => `a${n + 1}: &a${n + 1} ${level(`*a${n}, *a${n}`)}`);
-    expect(await check([`a0: &a0 ${leaf}`, ...lines].join("\n"))).toContain("aliases (*) expand to more than");
+  it("lets hundreds of children share one anchor", async () => {
+    const children = Array.from({ length: 500 }, (_, n) => `    - { <<: *site, id: site-${n} }\n`).join("");
+    const content = `root: depot\nnode:\n  children:\n    - &site { id: first, critical: false }\n${children}`;
+    expect(await check(content)).toBe("the settings of the root depot are valid");
+  });
+
+  it.each(["[PARTS]", "{ <<: [PARTS] }"])("is rejected if aliases multiply as %s", async (level) => {
+    const lines = Array.from(
+      { length: 50 },
+      (_, n) => `a${n + 1}: &a${n + 1} ${level.replace("PARTS", `*a${n}, *a${n}`)}`,
+    );
+    expect(await check(["a0: &a0 { a: 1 }", ...lines].join("\n"))).toContain("expands too far");
   });
 });
 
@@ -126,6 +147,11 @@ describe("a variable", () => {
     vi.stubEnv("FRACTAL_TREE_MAX_WORKERS", "2500\r").stubEnv("FRACTAL_TREE_POOLS", "\uFEFFa, b, \r");
     const { services, pools } = readConfig();
     expect([services.tasks, pools]).toEqual([{ maxWorkers: 2_500 }, { a: {}, b: {} }]);
+  });
+
+  it("sets its limit of the task queue", () => {
+    vi.stubEnv("FRACTAL_TREE_CLAIM_TIMEOUT_MS", "700").stubEnv("FRACTAL_TREE_PUSH_TIMEOUT_MS", "900");
+    expect(boardLimits("")).toEqual({ claimTimeoutMs: 700, pushTimeoutMs: 900 });
   });
 
   it("keeps the spaces of a password", () => {
@@ -147,32 +173,26 @@ describe("a variable", () => {
 });
 
 describe("the input of call", () => {
-  it.each(['\uFEFF{"a":[",]"]}\r\n', '{"a":[",]",\r\n],},', Buffer.from('{"a":[",]"]}', "utf16le")])(
-    "is read from %j",
-    (input) => {
-      expect(parseJsonInput(input, "")).toEqual({ a: [",]"] });
-    },
-  );
+  const INPUT = '{\n  "name": "café"\n}\n';
 
-  it.each([
-    ["", "it is empty"],
-    ["// note\n{}", "a comment"],
-    ["```json\n{}\n```", "code fence"],
-    ['["// x", NaN]', "NaN or Infinity"],
-    ["[,]", '"[,]"'],
-    ['{\n"a":1 "b":2}', "line 2, column 7"],
-    ["x".repeat(100_000), "(100000 characters)"],
-  ])("names the mistake %#", (input, message) => {
-    expect(() => parseJsonInput(input, "")).toThrow(message);
+  it.each(ORDINARY_FILES)("is read from %s", (_, save) => {
+    expect(parseJsonInput(save(INPUT), "")).toEqual({ name: "café" });
   });
 
-  it.each([
-    ['{"id":9007199254740993}', "too large for an exact number"],
-    [Buffer.from('"café"', "latin1"), "not valid UTF-8"],
-  ])("warns of a value that changes %#", (input, warning) => {
+  it.each(OTHER_ENCODINGS)("is rejected in %s", (_, save) => {
+    expect(() => parseJsonInput(save(INPUT), "")).toThrow(/^INPUT must be JSON.*: it is not UTF-8 text/);
+  });
+
+  it("is not quoted when it is no JSON", () => {
+    expect(() => parseJsonInput('{"pin":hunter2}', "")).toThrow(/^INPUT must be JSON(?!.*unter).*syntax error/);
+  });
+
+  it("gets a warning for a number that is rounded", () => {
     const warned = vi.spyOn(console, "error").mockReturnValue();
-    parseJsonInput(input, "");
-    expect(warned.mock.calls.join()).toContain(warning);
+    parseJsonInput('{"id":9007199254740991}', "");
+    expect(warned).not.toHaveBeenCalled();
+    parseJsonInput('{"id":9007199254740993}', "");
+    expect(warned.mock.calls.join()).toContain("too large for an exact number");
   });
 });
 
@@ -194,12 +214,9 @@ describe("a large config file", () => {
     expect(await check(`${largest}-`)).toContain("FILE is too large: the limit of --config is 2 MiB");
   });
 
-  it.each([
-    ["values", "[".padEnd(MIB, "1,")],
-    ["levels", "[".repeat(MIB)],
-    ["deep values", "[".repeat(500).padEnd(MIB / 8, "1,")],
-    ["escapes", '"'.padEnd(2 * MIB, "\\q")],
-  ])("is rejected before its %s fill the heap", async (_, content) => {
-    expect(await check(content)).toContain("it has too many values, or is nested too deeply");
+  it("is rejected if it is nested deeper than the parser can follow", async () => {
+    expect(await check("[".repeat(10_000) + "]".repeat(10_000))).toContain(
+      "FILE must be a file of YAML or JSON: line 1",
+    );
   });
 });

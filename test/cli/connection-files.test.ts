@@ -1,9 +1,10 @@
-/** Credentials files work however an editor or shell has saved them. */
+/** Credentials files as editors and shells save them. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { natsOptionsOf, openTransport } from "../../src/cli/connection.js";
+import { ORDINARY_FILES, OTHER_ENCODINGS } from "../base/saved-files.js";
 import { eventually } from "../support/eventually.js";
 import { hostedAccount } from "../support/nats-jwt.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
@@ -15,16 +16,26 @@ let server: NatsServer;
 beforeAll(async () => void (server = await startNatsServer({ config: hosted.config })));
 afterAll(() => server.stop().then(() => rmSync(folder, { recursive: true })));
 
-it.each<[string, (text: string) => string | Buffer]>([
-  ["CRLF", (text) => text.replaceAll("\n", "\r\n")],
-  ["CR", (text) => text.replaceAll("\n", "\r")],
-  ["a byte order mark", (text) => `\uFEFF${text}`],
-  ["UTF-16", (text) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`, "utf16le")],
+it.each<readonly [string, (text: string) => string | Buffer]>([
+  ...ORDINARY_FILES,
   ["stray spaces and no last line end", (text) => text.replaceAll("\n", " \n  ").trim()],
 ])("a credentials file with %s is accepted", async (_, save) => {
   writeFileSync(creds, save(hosted.creds()));
   await using transport = await openTransport({ servers: server.url, tree: "t", creds }, "");
   expect(transport.connected).toBe(true);
+});
+
+it.each(OTHER_ENCODINGS)("a credentials file in %s is rejected", (_, save) => {
+  writeFileSync(creds, save(`# café\n${hosted.creds()}`));
+  expect(() => natsOptionsOf({ tree: "t", creds }, "")).toThrow(
+    /^--creds \(or NATS_CREDS\) must be a readable file: it is not UTF-8 text; save it as UTF-8$/,
+  );
+});
+
+it("a PEM file is rejected if it is indented, which TLS cannot read", () => {
+  const file = join(folder, "ca.pem");
+  writeFileSync(file, "  -----BEGIN CERTIFICATE-----\n  MIIB\n  -----END CERTIFICATE-----\n");
+  expect(() => natsOptionsOf({ tree: "t", "tls-ca": file }, "")).toThrow('no line starts with "-----BEGIN"');
 });
 
 it("a renewed JWT is read without a restart", async () => {

@@ -117,7 +117,7 @@ test("dead tasks and runs without their executor are named", async () => {
   await root.start();
   expect(await examined({ NATS_URL: url })).toMatch(/\nservices ok .*\nruns ok the store: 0 of 0/);
   await tasks(root).work({ bill: () => Promise.reject(new Error("no")) });
-  const { result } = await tasks(root).create({ id: "bill-7", type: "bill", attempts: 1 });
+  const { result } = await tasks(root).create({ id: "bill-7", type: "bill", retry: { maxAttempts: 1 } });
   await expect(result).rejects.toThrow("bill-7");
   const flows = workflows(root);
   const id = await flows.create([{ id: "a", type: "ship" }]);

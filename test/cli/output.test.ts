@@ -48,9 +48,12 @@ test("doctor names commands in the advice that it passes on from a service", () 
   ]);
 });
 
-test("advice names the command, for the run that the text has named last", () => {
+test("advice names the command, for the run that its remedy names", () => {
   const ofChild = "step a waits for its child: run r/a is failed, 1 of 2 steps have ended; step b has failed: no";
-  expect(withCommands(`${ofChild}; call retryUndo()`, "r")).toBe(`${ofChild}; use "fractal-tree run retry-undo r/a"`);
+  const remedy = { action: "retryUndo", id: "r/a" } as const;
+  expect(withCommands(`${ofChild}; call retryUndo()`, "r", remedy)).toBe(
+    `${ofChild}; use "fractal-tree run retry-undo r/a"`,
+  );
   expect(withCommands("call rerun() to do them again", "r")).toBe('use "fractal-tree run retry r" to do them again');
   expect(withCommands("nothing waits; use force to run it")).toBe("nothing waits; use --force to run it");
   expect(commandText("actor", "resume", "order", "a b")).toBe(`"fractal-tree actor resume order 'a b'"`);

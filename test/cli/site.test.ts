@@ -1,19 +1,15 @@
 /** `fractal-tree site` against a head office on real NATS and PostgreSQL. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { siteFilter } from "../../machines/tasks/links/site-filter.js";
 import { type App, linkTasks, startApp } from "../../src/app.js";
-import { createClient, createNode } from "../../src/index.js";
+import { createNode } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { tasks } from "../../src/services.js";
-import { queueClientOf } from "../../src/tasks/tasks.js";
-import { loadRelease } from "../compat/releases.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 import { runCli, shopCli, startCli } from "./run-cli.js";
 
 const SITE = "shop.north.s1";
 const QUOTA = 5;
-const RELEASE_0_8_0 = "cc7d8752";
 
 let server: NatsServer;
 let postgres: Postgres;
@@ -89,25 +85,4 @@ test("cancels 10,000 tasks, also in the backlog, and none of a neighbour", async
 
 test("rejects a misspelled path", async () => {
   expect(await cli("site close shop.nroth.s1 --yes", 1)).toContain("check the path");
-});
-
-test("a root of 0.8.0 rejects the command, and cancels nothing if it takes over halfway", async () => {
-  const old = await loadRelease(RELEASE_0_8_0);
-  const nats = { servers: server.url, tree: "old" };
-  const [ofRoot, ofClient] = await Promise.all([old.connectNats(nats), connectNats(nats)]);
-  onTestFinished(() => ofRoot.close());
-  onTestFinished(() => ofClient.close());
-  await using root = old.createNode({
-    path: "old",
-    transport: ofRoot,
-    logger: "silent",
-    ...old.hosting(old.memoryLog()),
-  });
-  await root.start();
-  await old.tasks(root).create({ id: "other", type: "refund", needs: { site: "old.s2" } });
-  expect(await cli("site close old.s1 --yes --tree old", 1)).toContain("upgrade the root first");
-
-  await using client = createClient({ root: "old", name: "test", transport: ofClient, logger: "silent" });
-  const step = { action: "cancel", filter: siteFilter("old.s1"), reason: "", rest: null, limit: 10 } as const;
-  expect(await queueClientOf(client).board.insist({ type: "task.sweep", ...step })).toMatchObject({ count: 0 });
 });

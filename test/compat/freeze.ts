@@ -1,14 +1,15 @@
 /**
  * `npm run compat:freeze -- REVISION`: records a release for the compatibility tests. It builds that revision, writes its
- * public surface and stored data to test/compat/frozen/REVISION, and packs it as test/versions/REVISION.tgz.
+ * stored data to test/compat/frozen/REVISION and the names that its docs show to test/compat/shown-names.txt, and packs
+ * it as test/versions/REVISION.tgz.
  */
 import { execFileSync } from "node:child_process";
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ROOT, temporaryFolder } from "../package/user-shell.js";
 import { stopPostgres } from "./postgres-dumps.js";
+import { shownNames } from "./shown-names.js";
 import { dataFolder, type Origin, STORED_FORMATS } from "./stored-formats.js";
-import { listSurface } from "./surface.js";
 import { importWithoutStacks } from "./without-stacks.js";
 
 const [revision = ""] = process.argv.slice(2);
@@ -26,7 +27,7 @@ run(checkout.folder, "npm", "run", "--silent", "build");
 
 const frozen = join(ROOT, "test/compat/frozen", revision);
 await mkdir(frozen, { recursive: true });
-await writeFile(join(frozen, "surface.txt"), await listSurface(checkout.folder));
+await writeFile(join(ROOT, "test/compat/shown-names.txt"), `${(await shownNames(checkout.folder)).join("\n")}\n`);
 
 const api = await importWithoutStacks(checkout.folder);
 await using _ = { [Symbol.asyncDispose]: stopPostgres };

@@ -1,4 +1,4 @@
-/** How each example of a release is run, and what it must print. */
+/** How each example of the previous release is run, and what it must print. */
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, vi } from "vitest";
@@ -15,12 +15,18 @@ type Check = (start: Start) => Promise<void>;
 
 /** The examples that end by themselves and need no server, with a part of what each prints. */
 const OUTPUTS: Readonly<Record<string, string | RegExp>> = {
+  "batches/main": "25 items in 3 batches; 1 needed a task of its own\n",
+  "devices/generated.test": /pass 1\n/,
   "devices/grid.test": /pass [1-9]/,
+  "emit/door": /^3\n$/,
+  "feeds/tree.test": /pass [1-9]/,
   "feeds/venue.test": /pass 1\n/,
+  "follow-node/checkout": "open\nclosed\n",
   locks: "100 left after 50 changes at once\nshop.orders has it, shop.returns waits\n",
   "model-based-test": "5 of 5 states reached, no difference",
   pipeline: "attic: cancelled CANCELLED\ndecided by 2 of 3",
   "quick-start": "{ reserved: 2 }",
+  "saga/main": "parcel to Oslo\nrefund pay-900\n{ retry: false }\n",
   "simulated-tree": /^20 seeds: \d+ faults, \d+ orders reserved, none twice/,
   stock: "900 of 1000 are left, 100 orders are sold",
   "supervised-in-process": "A1 reserved by incarnation 2",

@@ -1,9 +1,8 @@
-/** Follows the pages of released manuals that hold complete programs, and compares the output with what they show. */
+/** Follows the pages of the previous release's manual that hold complete programs, and compares the output with what they show. */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, vi } from "vitest";
 import type { CodeBlock } from "../../docs/site/code-blocks.js";
-import { unexpectedStderr } from "../support/failure-warnings.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENTLY } from "../support/patience.js";
 import { freePort } from "../support/ports.js";
@@ -24,23 +23,23 @@ const QUIET = "--no-warnings";
 
 type Reader = (page: Page) => Promise<void>;
 
-/** Returns how a page's programs are run. Other pages have only parts of programs, which are just compiled. */
-export function readersOf(name: string, blocks: readonly CodeBlock[]): readonly Reader[] {
-  const has = (file: string): boolean => blocks.some((block) => block.file === file);
-  const readers: Reader[] = [];
-  if (has("one-process.ts")) readers.push(followNodesTutorial);
-  if (name === "docs/nodes-tutorial" && has("venue.ts")) readers.push(superviseVenues);
-  if (name === "docs/guides/from-parts" && has("worker.ts")) readers.push(queueBackgroundJob);
-  if (name === "docs/getting-started" && has("server.ts")) readers.push(serveFromFolder);
-  if (name === "docs/operations/production" && has("server.ts")) readers.push(answerProbes);
-  if (name === "README" && has("first.mts")) readers.push(restartPump);
-  if (name === "README" && has("main.mts")) readers.push(runReadme);
-  if (name === "README" && has("parent.mts")) readers.push(traceParentAndChild);
-  if (name === "README" && has("order.mts")) readers.push(payOrder);
-  if (/^docs\/(?:guides|reference)\/(?:workflows|handoff)$/.test(name)) readers.push(printPromisedLines);
-  if (blocks.some(isTest)) readers.push(passTests);
-  return readers;
-}
+/** By page, how its complete programs are run. Other pages have only parts of programs, which are just compiled. */
+export const READERS: Readonly<Record<string, readonly Reader[]>> = {
+  README: [restartPump, traceParentAndChild, replayCrash, passTests],
+  "docs/getting-started": [serveFromFolder, passTests],
+  "docs/nodes-tutorial": [superviseVenues, passTests],
+  "docs/three-kinds-tutorial": [chargeCar, passTests],
+  "docs/guides/child-processes": [addTenant],
+  "docs/guides/confine": [rejectPlugin],
+  "docs/guides/crashes": [fixCrash],
+  "docs/guides/embedding": [embedServices],
+  "docs/guides/testing": [passTests],
+  "docs/guides/workflows": [printPromisedLines],
+  "docs/operations/production": [answerProbes],
+  "docs/reference/handoff": [printPromisedLines],
+  "docs/reference/model-based-tests": [passTests],
+  "docs/reference/workflows": [printPromisedLines],
+};
 
 /** A block that only declares one of its values cannot run. */
 function isTest({ language, code }: CodeBlock): boolean {
@@ -51,45 +50,7 @@ const compiled = (file: string): string => file.replace(/ts$/, "js");
 const transcriptsOf = ({ blocks }: Page): string[] =>
   blocks.filter(({ language }) => language === "console").map(({ code }) => code);
 
-/** Either replica may get the first call. */
-const inAnyOrder = (output: string): readonly string[] => output.split(/ at |\n/).toSorted();
-
-async function followNodesTutorial(page: Page): Promise<void> {
-  await using server = await startNatsServer({ jetstream: true });
-  const remaining = transcriptsOf(page);
-  const launch = (file: string, ...args: readonly string[]): { program: RunningProgram; shown: string } => {
-    const [prompt, ...lines] = remaining.shift()?.split("\n") ?? [];
-    expect(prompt).toBe(["$ npx tsx", file, ...args].join(" "));
-    return { program: page.node([compiled(file), ...args], { NATS_URL: server.url }), shown: lines.join("\n") };
-  };
-  const finish = async (file: string, normalize = (output: string): unknown => output): Promise<void> => {
-    const { program, shown } = launch(file);
-    const withoutWarnings = unexpectedStderr(file.replace(/\.ts$/, ""), shown);
-    expect(normalize(await program.ended())).toEqual(normalize(withoutWarnings));
-  };
-  const serve = async (file: string, ...args: readonly string[]): Promise<RunningProgram> => {
-    const { program, shown } = launch(file, ...args);
-    await program.printed(shown);
-    return program;
-  };
-
-  await finish("one-process.ts");
-  await finish("supervisor.ts");
-  const firstRoot = await serve("root.ts");
-  const blue = await serve("replica.ts", "blue");
-  const green = await serve("replica.ts", "green");
-  await finish("order.ts", inAnyOrder);
-  await blue.ended("SIGINT");
-  await finish("order.ts");
-  await finish("enqueue.ts");
-  await firstRoot.ended("SIGINT");
-  const secondRoot = await serve("root.ts");
-  const worker = await serve("worker.ts");
-  for (const program of [worker, green, secondRoot]) await program.ended("SIGINT");
-  expect(remaining).toEqual([]);
-}
-
-/** The tutorial on nodes since 0.9.0: a venue is killed and comes back, and a client changes the plan over NATS. */
+/** A venue is killed and comes back, and a client changes the plan over NATS. */
 async function superviseVenues(page: Page): Promise<void> {
   const inMemory = page.node([QUIET, "main.js"]);
   const pid = await inMemory.printed(/(?<=beta is process )\d+(?=\n)/);
@@ -107,24 +68,6 @@ async function superviseVenues(page: Page): Promise<void> {
   expect(await page.node(["plan.js"], { NATS_URL: server.url }).ended()).toBe("97\n");
   await overNats.printed("alpha [ 'ETH' ]");
   await overNats.ended("SIGINT");
-}
-
-/** The page gives the client's call only in its prose. */
-async function queueBackgroundJob({ node }: Page): Promise<void> {
-  await using server = await startNatsServer({ jetstream: true });
-  const variables = { NATS_URL: server.url };
-  const client = `import { createClient } from "fractal-tree";
-    import { tasks } from "fractal-tree/services";
-    import { transport } from "./connect.js";
-    const client = createClient({ root: "shop", name: "script", transport });
-    await tasks(client).create({ type: "sendReceipt", input: { order: 1001 } });
-    await client.stop();
-    await transport.close();`;
-  const root = node(["root.js"], variables);
-  const worker = node([QUIET, "worker.js"], variables);
-  await node([QUIET, "--input-type=module", "--eval", client], variables).ended();
-  await worker.printed("sent the receipt for order 1001");
-  for (const program of [worker, root]) await program.ended("SIGINT");
 }
 
 /** The first step of the tutorial. The later ones run the same program on other storages. */
@@ -145,7 +88,7 @@ async function serveFromFolder(page: Page): Promise<void> {
   }
 }
 
-/** The paths are those that the manifests for Kubernetes of all releases probe. */
+/** The paths are those that the manifests for Kubernetes probe. */
 async function answerProbes({ node }: Page): Promise<void> {
   await using postgres = await startPostgres(await findPostgres());
   const [HOST, PORT, DASHBOARD_TOKEN] = ["127.0.0.1", String(await freePort()), "a-token-for-all-replicas-of-the-shop"];
@@ -162,16 +105,6 @@ async function restartPump(page: Page): Promise<void> {
   expect(command + (await page.node(["first.mjs"]).ended())).toBe(shown);
 }
 
-async function runReadme({ blocks, node }: Page): Promise<void> {
-  expect(await node(["main.mjs"]).ended()).toBe("trial\n");
-  expect(await node(["main.mjs"]).ended()).toBe("active\n");
-  if (blocks.some(({ file }) => file === "year.mts")) await node(["year.mjs"]).ended();
-  if (blocks.some(({ file }) => file === "tree.mts")) {
-    const tree = node([QUIET, "tree.mjs"]);
-    expect(await tree.ended()).toBe("DEGRADED\nSYNCHRONIZED\nDISCONNECTED\n");
-  }
-}
-
 async function traceParentAndChild({ blocks, folder, node }: Page): Promise<void> {
   await using server = await startNatsServer();
   // The programs name the default port, where a developer's own server may listen.
@@ -186,9 +119,58 @@ async function traceParentAndChild({ blocks, folder, node }: Page): Promise<void
   await parent.ended("SIGINT");
 }
 
-async function payOrder({ node }: Page): Promise<void> {
-  expect(await node(["order.mjs"]).ended()).toBe("unpaid\n");
-  expect(await node(["order.mjs"]).ended()).toBe("paid\n");
+async function replayCrash({ node }: Page): Promise<void> {
+  await expect(node(["replay.mjs"]).ended()).rejects.toThrow(/TypeError: .*'cents'.*replay\.mjs:\d/s);
+}
+
+async function chargeCar({ node }: Page): Promise<void> {
+  await using server = await startNatsServer({ jetstream: true });
+  const station = node(["station.js"], { NATS_URL: server.url });
+  await station.printed("car a is gone\n");
+  await station.ended("SIGINT");
+}
+
+async function addTenant({ node }: Page): Promise<void> {
+  expect(await node(["tenants.js"]).ended()).toBe("acme { applied: { quota: 5 } }\n");
+}
+
+async function rejectPlugin({ node }: Page): Promise<void> {
+  expect(await node([QUIET, "plugins.mjs"]).ended()).toContain("FORBIDDEN");
+}
+
+/** Prints the log of the crash that the page describes only in its prose. */
+const CRASHING_SHOP = `import { createNode, machineAt, memoryTransport } from "fractal-tree";
+  import { till } from "./till.js";
+  const options = { revealPayloads: true, logCrashReports: true, logger: "error" };
+  const children = [{ id: "till", machine: till }];
+  const shop = createNode({ path: "shop", transport: memoryTransport(), children, ...options });
+  await shop.start();
+  await shop.until("SYNCHRONIZED");
+  await Promise.allSettled([machineAt(shop, "shop.till").send({ type: "pay", prices: [] })]);
+  await shop.stop();`;
+
+/** The page's test fails on the logged report, and passes after the page's fix. */
+async function fixCrash(page: Page): Promise<void> {
+  const log = await page.node(["--input-type=module", "--eval", CRASHING_SHOP]).ended();
+  const report = log.split("\n").find((line) => line.includes('"machine.crashed"'));
+  await writeFile(join(page.folder, "crash.json"), report ?? expect.fail(log));
+  await expect(passTests(page)).rejects.toThrow("Reduce of empty array");
+  const till = join(page.folder, "till.js");
+  await writeFile(till, (await readFile(till, "utf8")).replace("sum + price)", "sum + price, 0)"));
+  await passTests(page);
+}
+
+async function embedServices({ node }: Page): Promise<void> {
+  await using server = await startNatsServer();
+  const [shopPort, ordersPort] = [await freePort(), await freePort()];
+  const start = (file: string, port: number): RunningProgram =>
+    node([QUIET, file], { NATS_URL: server.url, HOST: "127.0.0.1", PORT: String(port) });
+  const [shop, orders] = [start("shop.mjs", shopPort), start("orders.mjs", ordersPort)];
+  const url = `http://127.0.0.1:${shopPort}`;
+  await vi.waitFor(async () => expect((await fetch(`${url}/readyz`)).status).toBe(200), PATIENTLY);
+  expect(await (await fetch(url)).json()).toEqual({ order: 1 });
+  await orders.ended("SIGTERM");
+  await shop.ended("SIGTERM");
 }
 
 /** The blocks run in one process, and their `// →` comments say what they print. */
@@ -204,7 +186,9 @@ async function printPromisedLines({ blocks, node }: Page): Promise<void> {
 }
 
 async function passTests({ blocks, node }: Page): Promise<void> {
-  for (const block of blocks.filter(isTest)) {
+  const tests = blocks.filter(isTest);
+  expect(tests).not.toEqual([]);
+  for (const block of tests) {
     const output = await node([QUIET, "--test-reporter=tap", compiled(fileOf(block))]).ended();
     expect(output).toMatch(/^# pass [1-9]/m);
   }

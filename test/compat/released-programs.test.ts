@@ -1,10 +1,11 @@
-/** The programs of every frozen release compile and run on this build. One that several releases share runs once. */
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+/** The programs of the previous release compile and run on this build. */
+import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, describe, expect, inject, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject, test, vi } from "vitest";
 import { EXAMPLES } from "./released-examples.js";
-import { readersOf } from "./released-manuals.js";
+import { READERS } from "./released-manuals.js";
 import { ReleasedPrograms } from "./released-programs.js";
+import { PREVIOUS } from "./releases.js";
 import { RunningProgram } from "./running-program.js";
 
 // The programs have their own timeouts, which they can exceed if too many run at once.
@@ -17,56 +18,34 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-const names = readdirSync(join(import.meta.dirname, "frozen"));
-const releases = await Promise.all(names.map((name) => ReleasedPrograms.unpack(name, folder)));
+const programs = await ReleasedPrograms.unpack(PREVIOUS, folder);
 
-// A suite of its own ends before the first program starts, so no compiler competes with a program for the CPU.
-describe("the programs compile", () => {
-  for (const programs of releases) {
-    test.concurrent(`of ${programs.release}`, async () => {
-      expect(await programs.compile()).toBe("");
-    });
-  }
-});
-
-const seen = new Set<string>();
-
-/** Adds a test, unless another release has the same code. */
-function testOnce(programs: ReleasedPrograms, name: string, code: string, check: () => Promise<unknown>): void {
-  if (seen.has(code)) return;
-  seen.add(code);
-  // oxlint-disable-next-line vitest/expect-expect -- each check has its own assertions
-  test.concurrent(`${programs.release}: ${name}`, async () => {
-    await programs.compile();
-    await check();
-  });
+function start(file: string, variables: NodeJS.ProcessEnv = {}, ...args: readonly string[]): RunningProgram {
+  return new RunningProgram(programs.compiled, [file.replace(/ts$/, "js"), ...args], variables);
 }
 
-for (const programs of releases) {
-  const start = (file: string, variables: NodeJS.ProcessEnv = {}, ...args: readonly string[]): RunningProgram =>
-    new RunningProgram(programs.compiled, [file.replace(/ts$/, "js"), ...args], variables);
+test("the programs compile", async () => {
+  expect(await programs.compile()).toBe("");
+});
 
-  for (const file of programs.files("examples/*.ts", ...Object.keys(EXAMPLES).map((name) => `examples/${name}.ts`))) {
-    testOnce(programs, `${file} runs`, programs.codeOf(file), () => {
-      const check = EXAMPLES[file.slice("examples/".length, -".ts".length)] ?? expect.fail("add it to EXAMPLES");
-      return check((...args) => start(file, ...args));
-    });
-  }
+test("each example at the top of its folder has a check", () => {
+  const checked = Object.keys(EXAMPLES).map((name) => `examples/${name}.ts`);
+  expect(checked).toEqual(expect.arrayContaining([...programs.files("examples/*.ts")]));
+});
 
-  for (const file of programs.files("user-programs/*.ts")) {
-    testOnce(programs, `${file} runs`, programs.codeOf(file), () => start(file).ended());
-  }
+/* oxlint-disable vitest/expect-expect -- each check has its own assertions */
+describe.concurrent("on this build", () => {
+  beforeAll(async () => void (await programs.compile()));
 
-  for (const page of programs.pages) {
-    const blocks = programs.blocksOf(page);
-    const code = blocks.filter(({ language }) => language === "ts").map((block) => block.code);
+  test.for(Object.entries(EXAMPLES))("the example %s runs", async ([name, check]) => {
+    await check((...args) => start(`examples/${name}.ts`, ...args));
+  });
+
+  for (const [page, readers] of Object.entries(READERS)) {
     const compiled = join(programs.compiled, page);
     const node = (args: readonly string[], variables: NodeJS.ProcessEnv = {}): RunningProgram =>
       new RunningProgram(compiled, args, variables);
-    for (const read of readersOf(page, blocks)) {
-      testOnce(programs, `${page}.md works (${read.name})`, read.name + code.join(""), () =>
-        read({ blocks, folder: compiled, node }),
-      );
-    }
+    for (const read of readers)
+      test(`${page}.md works (${read.name})`, () => read({ blocks: programs.blocksOf(page), folder: compiled, node }));
   }
-}
+});

@@ -1,9 +1,9 @@
 /**
- * The programs that were written against one release: its examples, the TypeScript blocks of its manual, and those in
- * `user-programs`. One run of the compiler checks them against this build and emits them.
+ * The programs that were written against one release: its examples, and the TypeScript blocks of its manual. One run of
+ * the compiler checks them against this build and emits them.
  */
 import { execFile } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { globSync } from "tinyglobby";
@@ -12,9 +12,6 @@ import { type CodeBlock, codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { ROOT } from "../package/user-shell.js";
 
 const run = promisify(execFile);
-
-/** The blocks in the manual of this release are fragments, which did not compile then either. */
-const WITH_FRAGMENTS = "fb408a5";
 
 export class ReleasedPrograms {
   readonly release: string;
@@ -35,15 +32,12 @@ export class ReleasedPrograms {
     const sources = programs.#sources;
     mkdirSync(sources);
     await run("tar", ["-xzf", join(ROOT, `test/versions/${release}-programs.tgz`), "-C", sources]);
-    const written = join(import.meta.dirname, "user-programs", release);
-    if (existsSync(written)) cpSync(written, join(sources, "user-programs"), { recursive: true });
     for (const page of programs.pages) programs.#saveBlocks(page);
     return programs;
   }
 
   /** The pages of the manual, without `.md`. */
   get pages(): readonly string[] {
-    if (this.release === WITH_FRAGMENTS) return [];
     return this.files("README.md", "docs/**/*.md").map((page) => page.slice(0, -".md".length));
   }
 
@@ -53,14 +47,6 @@ export class ReleasedPrograms {
 
   blocksOf(page: string): readonly CodeBlock[] {
     return codeBlocksIn(this.#read(`${page}.md`));
-  }
-
-  /** The code of an example and of the folders that it names. Releases that agree in it need only one run. */
-  codeOf(file: string): string {
-    const code = this.#read(file);
-    const folders = readdirSync(join(this.#sources, "examples")).filter((name) => (file + code).includes(`/${name}/`));
-    const used = folders.flatMap((name) => this.files(`examples/${name}/**/*.{ts,mjs}`));
-    return [code, ...used.map((each) => this.#read(each))].join("\n");
   }
 
   /** Resolves with the compiler's errors. The programs are emitted in spite of them, and only once. */

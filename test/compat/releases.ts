@@ -13,8 +13,8 @@ import { entryPointsOf, importAll, type Release } from "./entry-points.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** The latest release, 0.11.0. */
-export const PREVIOUS = "86c32b17";
+/** The latest release, 0.12.0. */
+export const PREVIOUS = "57807d9c";
 
 /**
  * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it

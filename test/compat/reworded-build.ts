@@ -1,4 +1,4 @@
-/** A build in which the messages that 0.5.0 decides by have other words, while the fallbacks still look for the old ones. */
+/** A build in which some messages have other words, while the readers of stored messages still look for the old ones. */
 import assert from "node:assert/strict";
 import { readFile, symlink } from "node:fs/promises";
 import { join } from "node:path";

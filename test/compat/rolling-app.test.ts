@@ -1,21 +1,22 @@
-/** Replicas of the previous release are replaced one by one, and then rolled back, while the application is in use. */
+/** The replicas are replaced one by one while the application is in use. */
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
-import { modulesOf, PREVIOUS } from "./releases.js";
+import { modulesOf } from "./releases.js";
 
 const PROGRAM = new URL("deployed-replica.mjs", import.meta.url);
 const TRANSPORTS = ["PostgreSQL", "NATS"];
+const DEPLOYS = 4;
 
 interface Report {
   readonly effect: string;
   readonly order: string;
 }
 
-test.for(TRANSPORTS)(`over %s, from ${PREVIOUS} and back, each effect of an order happens once`, async (transport) => {
+test.for(TRANSPORTS)("over %s, each effect of an order happens once during a deploy", async (transport) => {
   await using nats = transport === "NATS" ? await startNatsServer() : null;
   await using postgres = await startPostgres(await findPostgres());
   const reports: Report[] = [];
@@ -24,9 +25,9 @@ test.for(TRANSPORTS)(`over %s, from ${PREVIOUS} and back, each effect of an orde
   const ticks = (): number => ordersWith("email").filter((order) => order === "tick").length;
 
   let started = 0;
-  async function launch(release: string) {
+  async function launch() {
     const id = `replica${++started}`;
-    const modules = await modulesOf(release);
+    const modules = await modulesOf("current");
     const settings = { id, modules, database: postgres.connectionString, nats: nats?.url, patienceMs: PATIENCE_MS };
     const child = fork(PROGRAM, [JSON.stringify(settings)], { execArgv: [] });
     onTestFinished(() => void child.kill("SIGKILL"));
@@ -52,11 +53,10 @@ test.for(TRANSPORTS)(`over %s, from ${PREVIOUS} and back, each effect of an orde
     };
   }
 
-  // Whichever replica is the root, each release leads while the other one runs beside it.
-  const running = [await launch(PREVIOUS)];
-  for (const release of ["current", "current", PREVIOUS, PREVIOUS]) {
+  const running = [await launch()];
+  for (let deploy = 0; deploy < DEPLOYS; deploy++) {
     await running.at(-1)?.works();
-    running.push(await launch(release));
+    running.push(await launch());
     await Promise.all(running.map((replica) => replica.works()));
     for (const creator of running) for (const worker of running) await creator.echoesAt(worker.id);
     await running.shift()?.stop();

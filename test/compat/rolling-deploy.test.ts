@@ -1,4 +1,4 @@
-/** Processes of a release are replaced one by one, and then rolled back, while its services are in use. */
+/** The processes of a tree are replaced one by one, twice, while its services are in use. */
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
@@ -12,11 +12,11 @@ import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { importAll, type Release } from "./entry-points.js";
 import { WAIT } from "./expectations.js";
-import { modulesOf, PREVIOUS } from "./releases.js";
+import { modulesOf } from "./releases.js";
 
 const PROGRAM = new URL("deployed-process.mjs", import.meta.url);
 
-/** Two workers and the root. This order pairs each release's workers with both roots and with each other. */
+/** Two workers and the root. In this order, each worker runs under an old root and under a new one. */
 const SLOTS = ["a", "root", "b"] as const;
 
 /** How often the workers declare that their schedules fire. */
@@ -51,12 +51,12 @@ function start(settings: object): Deployed {
 }
 
 /* oxlint-disable vitest/expect-expect -- the audits make the assertions */
-test(`from ${PREVIOUS} and back, each event, timer, message and tick counts once`, async () => {
+test("each event, timer, message and tick counts once during a deploy", async () => {
   await using server = await startNatsServer({ jetstream: true });
   await using postgres = await startPostgres(await findPostgres());
   await using shared = await temporaryFolder();
   const settings = { servers: server.url, folder: shared.folder, database: postgres.connectionString };
-  const running = await upgradeAndRollBack(PREVIOUS, settings);
+  const running = await deployTwice(settings);
   await using audit = await startAudit(server.url, shared.folder);
   await expectEachTickOnce(audit);
   await expectEachOrderOnce(audit);
@@ -66,15 +66,16 @@ test(`from ${PREVIOUS} and back, each event, timer, message and tick counts once
 
 type Running = Record<(typeof SLOTS)[number], Deployed>;
 
-async function upgradeAndRollBack(
-  release: string,
-  settings: { readonly servers: string; readonly folder: string; readonly database: string },
-): Promise<Running> {
-  const [earlier, current] = [await modulesOf(release), await modulesOf("current")];
+async function deployTwice(settings: {
+  readonly servers: string;
+  readonly folder: string;
+  readonly database: string;
+}): Promise<Running> {
+  const modules = await modulesOf("current");
   let started = 0;
-  const launch = (slot: keyof Running, modules: readonly string[]): Deployed =>
+  const launch = (slot: keyof Running): Deployed =>
     start({ ...settings, role: slot === "root" ? slot : "worker", id: `${slot}-${++started}`, modules });
-  const running = { root: launch("root", earlier), a: launch("a", earlier), b: launch("b", earlier) };
+  const running = { root: launch("root"), a: launch("a"), b: launch("b") };
   const untilAllWork = async (): Promise<void> => {
     await expect.poll(() => running.root.count("leads")).toBeGreaterThan(0);
     const workers = [running.a, running.b];
@@ -84,10 +85,10 @@ async function upgradeAndRollBack(
   };
 
   await untilAllWork();
-  for (const modules of [current, earlier]) {
+  for (let deploy = 0; deploy < 2; deploy++) {
     for (const slot of SLOTS) {
       const replaced = running[slot];
-      running[slot] = launch(slot, modules);
+      running[slot] = launch(slot);
       await replaced.stop();
       await untilAllWork();
     }

@@ -8,7 +8,7 @@ import { PATIENCE_MS } from "../support/patience.js";
 import type { Release } from "./entry-points.js";
 import { TIMER_MS, until, WAIT } from "./expectations.js";
 import { loadDump, writeDump } from "./postgres-dumps.js";
-import type { StoredFormat } from "./stored-formats.js";
+import type { StoredFormat, StoredSample } from "./stored-formats.js";
 
 /** More than the root keeps in memory on PostgreSQL. */
 const INVOICES = Array.from({ length: 30 }, (_, n) => `invoice-${n}`);
@@ -109,6 +109,14 @@ interface AppSample {
   readonly checkAfterMs?: number;
   write(api: Release, storage: string): Promise<void>;
   check(api: Release, storage: string): Promise<void>;
+}
+
+export function inAppFolder(verify: AppSample["check"]): StoredSample {
+  return { check: (api, folder) => verify(api, `file:${join(folder, "data")}`) };
+}
+
+export function inAppDatabase(verify: AppSample["check"]): StoredSample {
+  return { check: async (api, folder) => verify(api, await loadDump(folder)) };
 }
 
 export function onAppStorages(sample: AppSample): Readonly<Record<"folder" | "postgres", StoredFormat>> {

@@ -30,7 +30,7 @@ export function startArchive(api: Release, storage: string): Promise<App> {
   });
 }
 
-export async function writeBuffers(api: Release, storage: string): Promise<void> {
+async function writeBuffers(api: Release, storage: string): Promise<void> {
   await using app = await startArchive(api, storage);
   await app.actors.of("archive").create("a-1");
   const steps = api.sequential("scan", { id: "go", signal: "go" }, { id: "look", input: api.resultOf("scan") });
@@ -42,7 +42,7 @@ export async function seenByActor(app: App): Promise<unknown> {
   return (await app.actors.of("archive").send("a-1", { type: "look" })).context["seen"];
 }
 
-export async function seenByStep(app: App): Promise<unknown> {
+async function seenByStep(app: App): Promise<unknown> {
   await app.workflows.signal("scan", "go");
   return (await app.workflows.result("scan", WAIT)).output["look"];
 }
@@ -57,14 +57,14 @@ async function check(api: Release, storage: string): Promise<void> {
 export const BUFFER_FORMATS = onAppStorages({ write: writeBuffers, check });
 
 /** The last step runs as a task, which no worker takes. */
-export async function writeWaitingStep(api: Release, storage: string): Promise<void> {
+async function writeWaitingStep(api: Release, storage: string): Promise<void> {
   await using app = await startArchive(api, storage);
   const steps = api.sequential("scan", { id: "look", input: api.resultOf("scan"), needs: ["eyes"] });
   await app.workflows.start(steps, { id: "scan" });
   await until(async () => (await app.tasks.list()).length === 1);
 }
 
-export async function seenByWorker(api: Release, storage: string): Promise<unknown> {
+async function seenByWorker(api: Release, storage: string): Promise<unknown> {
   await using app = await startArchive(api, storage);
   await api.workSteps(app.node, { look: ({ input }) => describeFiles(input) }, { capabilities: ["eyes"] });
   return (await app.workflows.result("scan", WAIT)).output["look"];

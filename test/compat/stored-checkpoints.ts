@@ -59,12 +59,12 @@ export const CHECKPOINT_FORMATS: Readonly<Record<"folder" | "postgres" | "backup
 };
 
 /** Returns values with `Buffer`s and errors. The marks of `many` are too large for a head in the store. */
-export function markedValues(file: Uint8Array, error: object): Readonly<Record<string, unknown>> {
+function markedValues(file: Uint8Array, error: object): Readonly<Record<string, unknown>> {
   const many = Array.from({ length: 1_000 }, () => error);
   return { file, error, mixed: { plain: new Uint8Array([1]), pages: [file, error] }, many };
 }
 
-export const MARKED_VALUES = markedValues(Buffer.from("hi"), Object.assign(new Error("gone"), { code: 404 }));
+const MARKED_VALUES = markedValues(Buffer.from("hi"), Object.assign(new Error("gone"), { code: 404 }));
 
 async function writeMarked(tasks: Tasks): Promise<void> {
   await using worker = await tasks.work({}, { types: ["crawl"] });

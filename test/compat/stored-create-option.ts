@@ -23,7 +23,7 @@ function kindOf(api: Release, name: Kind) {
   return api.actorKind(name, machine, { retention: { keysMs: foreverMs }, deliveryTimeoutMs: foreverMs });
 }
 
-export async function asHost(
+async function asHost(
   api: Release,
   connectionString: string,
   kinds: readonly Kind[],
@@ -40,7 +40,7 @@ export async function asHost(
 }
 
 /** The kind `book` has no host while its post and its message are stored. */
-export async function leaveWaiting(api: Release, connectionString: string): Promise<void> {
+async function leaveWaiting(api: Release, connectionString: string): Promise<void> {
   await asHost(api, connectionString, ["book"], (actors) => actors.of("book").create("other"));
   await asHost(api, connectionString, ["author"], async (actors) => {
     for (const type of ["tell", "ignored"])
@@ -57,7 +57,7 @@ export async function leaveWaiting(api: Release, connectionString: string): Prom
   });
 }
 
-export async function finish(actors: Actors): Promise<void> {
+async function finish(actors: Actors): Promise<void> {
   const [books, authors] = [actors.of("book"), actors.of("author")];
   assert.deepEqual((await books.get("posted"))?.context, { notes: ["input", "post", "last"] });
   await eventually(async () => assert.deepEqual((await books.get("told"))?.context, { notes: ["input", "message"] }));
@@ -68,7 +68,7 @@ export async function finish(actors: Actors): Promise<void> {
 }
 
 /** The keys name the archives in frozen-create-option. */
-export const CREATE_OPTION_FORMATS: Readonly<Record<string, StoredFormat>> = {
+export const CREATE_OPTION_FORMATS: Readonly<Record<"postgres", StoredFormat>> = {
   postgres: {
     write: (api, folder) => writeDump(folder, (connectionString) => leaveWaiting(api, connectionString)),
     check: async (api, folder) => asHost(api, await loadDump(folder), ["book", "author"], finish),

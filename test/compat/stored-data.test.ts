@@ -1,14 +1,22 @@
-/** Data that a release stored opens whole, and its unfinished work can be finished. A rollback can read today's data, too. */
+/** Data that a release stored opens whole, and its unfinished work can be finished. */
 import { execFile } from "node:child_process";
 import { readdirSync } from "node:fs";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { globSync } from "tinyglobby";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
-import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
+import { loadRelease } from "./releases.js";
+import {
+  ACTOR_FORMATS,
+  dataFolder,
+  originOf,
+  STORED_FORMATS,
+  type StoredFormat,
+  type StoredSample,
+} from "./stored-formats.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
@@ -20,16 +28,18 @@ import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
-import { IGNORED_KEY_FORMATS, INHERITED_KEY_FORMATS } from "./stored-inherited-keys.js";
+import { INHERITED_KEY_FORMATS } from "./stored-inherited-keys.js";
 import { KEPT_KEY_FORMATS } from "./stored-kept-keys.js";
 import { LINK_CHANGE_FORMATS } from "./stored-link-changes.js";
 import { LINK_FORMATS } from "./stored-links.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
-import { TAKEOVER_FORMATS } from "./stored-takeovers.js";
+import { ROLLBACK_SAMPLES } from "./stored-rollbacks.js";
+import { IMMEDIATE_TAKEOVER_FORMATS, TAKEOVER_FORMATS } from "./stored-takeovers.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 import { TYPED_VALUE_FORMATS } from "./stored-typed-values.js";
+import { UPGRADE_SAMPLES } from "./stored-upgrades.js";
 import { QUEUED_RUN_FORMATS } from "./stored-queued-runs.js";
 import { WITHDRAWAL_FORMATS } from "./stored-withdrawals.js";
 
@@ -74,7 +84,7 @@ function setWallClock(ms: number): void {
   onTestFinished(() => void (Date.now = now));
 }
 
-async function checkArchive(format: StoredFormat, archive: string): Promise<void> {
+async function checkArchive(format: StoredSample, archive: string): Promise<void> {
   await using data = await dataFolder();
   await promisify(execFile)("tar", ["-xzf", archive, "-C", data.path]);
   const origin = await originOf(data.path);
@@ -82,11 +92,12 @@ async function checkArchive(format: StoredFormat, archive: string): Promise<void
   await format.check(current, data.path, origin.folder);
 }
 
-async function checkRollback(format: StoredFormat): Promise<void> {
+/** This shows that `npm run compat:freeze` can record the build, and that the next release can be checked against it. */
+async function checkOwnData(format: StoredFormat): Promise<void> {
   await using data = await dataFolder();
   await format.write(current, data.path);
   setWallClock(Date.now() + (format.checkAfterMs ?? 0));
-  await format.check(await loadRelease(PREVIOUS), data.path, data.path);
+  await format.check(current, data.path, data.path);
 }
 
 describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
@@ -96,12 +107,9 @@ describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
     await expect(checkArchive(format, join(FROZEN, release, `${name}.tar.gz`))).resolves.toBeUndefined();
   });
 
-  test.runIf(releases.includes(PREVIOUS))(
-    "opens whole in the previous release, if no newer feature was used",
-    async () => {
-      await expect(checkRollback(format)).resolves.toBeUndefined();
-    },
-  );
+  test("opens whole as this build stores it", async () => {
+    await expect(checkOwnData(format)).resolves.toBeUndefined();
+  });
 });
 
 describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) => {
@@ -213,13 +221,6 @@ describe.for(Object.entries(INHERITED_KEY_FORMATS))("inherited keys in %s", ([en
   test.for(readdirSync(FROZEN_INHERITED_KEYS))("are used from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_INHERITED_KEYS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
-
-  test("do not keep 0.6.0 from finishing the run", async () => {
-    await using data = await dataFolder();
-    await format.write(current, data.path);
-    const ignored = IGNORED_KEY_FORMATS[engine as keyof typeof IGNORED_KEY_FORMATS];
-    await expect(ignored.check(await loadRelease("60b15800"), data.path, data.path)).resolves.toBeUndefined();
-  });
 });
 
 describe.for(Object.entries(TYPED_VALUE_FORMATS))("runs with dates, bytes and bigints in %s", ([engine, format]) => {
@@ -227,18 +228,14 @@ describe.for(Object.entries(TYPED_VALUE_FORMATS))("runs with dates, bytes and bi
     await expect(checkArchive(format, join(FROZEN_TYPED_VALUES, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 
-  test("continue in the previous release", async () => {
-    await expect(checkRollback(format)).resolves.toBeUndefined();
+  test("continue as this build stores them", async () => {
+    await expect(checkOwnData(format)).resolves.toBeUndefined();
   });
 });
 
 describe.for(Object.entries(CHECKPOINT_FORMATS))("tasks with checkpoints and wakes in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_CHECKPOINTS))("continue from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_CHECKPOINTS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
-  });
-
-  test("continue in the previous release", async () => {
-    await expect(checkRollback(format)).resolves.toBeUndefined();
   });
 });
 
@@ -249,10 +246,17 @@ describe.for(Object.entries(CHECKPOINT_MARK_FORMATS))("checkpoints with marks in
 });
 
 describe.for(Object.entries(TAKEOVER_FORMATS))("the work of the %s root", ([sample, format]) => {
-  test.for(readdirSync(FROZEN_TAKEOVERS))("continues at once from the frozen %s", async (name) => {
+  test.for(readdirSync(FROZEN_TAKEOVERS))("continues from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_TAKEOVERS, name, `${sample}.tar.gz`))).resolves.toBeUndefined();
   });
 });
+
+test.for(Object.entries(IMMEDIATE_TAKEOVER_FORMATS))(
+  "the work of the %s root continues at once as this build stores it",
+  async ([, format]) => {
+    await expect(checkOwnData(format)).resolves.toBeUndefined();
+  },
+);
 
 describe.for(Object.entries(QUEUED_RUN_FORMATS))("queued runs in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_QUEUED_RUNS))("keep their order in the frozen %s", async (name) => {
@@ -281,5 +285,26 @@ describe.for(Object.entries(LINK_CHANGE_FORMATS))("%s linked tasks", ([sample, f
 describe.for(Object.entries(CONFINED_TASK_FORMATS))("a confined child's tasks in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_CONFINED_TASKS))("count against its quota in the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_CONFINED_TASKS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for([
+  { folder: "frozen-upgrades", samples: UPGRADE_SAMPLES },
+  { folder: "frozen-rollbacks", samples: ROLLBACK_SAMPLES },
+])("$folder", ({ folder, samples }) => {
+  const cwd = join(import.meta.dirname, folder);
+  const archives = globSync("*/*.tar.gz", { cwd }).map((file) => ({
+    release: dirname(file),
+    name: basename(file, ".tar.gz"),
+    path: join(cwd, file),
+  }));
+
+  test("has an archive for each check", () => {
+    expect(new Set(archives.map(({ name }) => name))).toEqual(new Set(Object.keys(samples)));
+  });
+
+  test.for(archives)("$name continues as release $release left it", async ({ name, path }) => {
+    const sample = samples[name] ?? expect.fail("the archive has no check");
+    await expect(checkArchive(sample, path)).resolves.toBeUndefined();
   });
 });

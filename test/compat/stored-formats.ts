@@ -12,17 +12,25 @@ import { TIMER_MS } from "./expectations.js";
 import { loadDump, writeDump } from "./postgres-dumps.js";
 import { finishActors, writeActors } from "./stored-actors.js";
 import { appInFolder, appInPostgres } from "./stored-app.js";
+import { confinedBackup } from "./stored-confined-tasks.js";
+import { crashedActorsInFolder } from "./stored-crashed-actors.js";
 import { finishRuns, writeRuns } from "./stored-runs.js";
 import { finishSagas, writeSagas } from "./stored-sagas.js";
 import { finishSchedules, SCHEDULES_LOG, writeSchedules } from "./stored-schedules.js";
 import { finishServices, ROOTS, writeServices } from "./stored-services.js";
+import { taskStagesInPostgres } from "./stored-task-stages.js";
 
-export interface StoredFormat {
-  /** How long after `write` the wall clock must be for `check`. The default is 0. */
+/** Frozen data, with the check that it opens whole and that its work can be finished. */
+export interface StoredSample {
+  /** How long after the data was written the wall clock must be for `check`. The default is 0. */
   readonly checkAfterMs?: number;
-  write(api: Release, folder: string): Promise<void>;
   /** `writtenIn` is where the folder was when it was written. */
   check(api: Release, folder: string, writtenIn: string): Promise<void>;
+}
+
+/** A sample that this build can write too. */
+export interface StoredFormat extends StoredSample {
+  write(api: Release, folder: string): Promise<void>;
 }
 
 /** Its path has the same length on every machine: see `relocated`. */
@@ -46,7 +54,7 @@ const withJetStream: WithLog = async (api, folder, job) => {
 };
 
 /** Workstream groups store the absolute path of their target. This log reads the old folder's path as the new one's. */
-function relocated(log: Log, from: string, to: string): Log {
+export function relocated(log: Log, from: string, to: string): Log {
   assert.equal(to.length, from.length);
   const moved = (bytes: Uint8Array): Uint8Array =>
     Buffer.from(Buffer.from(bytes).toString("latin1").replaceAll(from, to), "latin1");
@@ -225,6 +233,9 @@ export const STORED_FORMATS: Readonly<Record<string, StoredFormat>> = {
   backups,
   "app-folder": appInFolder,
   "app-postgres": appInPostgres,
+  "task-stages": taskStagesInPostgres,
+  "crashed-actors": crashedActorsInFolder,
+  "confined-backup": confinedBackup,
 };
 
 /** When and where a frozen archive was written; it holds this as `origin.json`. */

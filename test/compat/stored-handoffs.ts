@@ -92,7 +92,7 @@ async function check(api: Release, folder: string, connectionString?: string): P
 }
 
 /** The keys name the archives in frozen-handoffs. */
-export const HANDOFF_FORMATS: Readonly<Record<string, StoredFormat>> = {
+export const HANDOFF_FORMATS: Readonly<Record<"raft" | "postgres", StoredFormat>> = {
   raft: { write: (api, folder) => write(api, folder), check: (api, folder) => check(api, folder) },
   postgres: {
     write: (api, folder) => writeDump(folder, (database) => write(api, folder, database)),

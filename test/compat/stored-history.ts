@@ -16,19 +16,18 @@ const HISTORY = {
   redact: (event: AnyEventObject) => (event.type === "secret" ? null : event),
 };
 
-/** Hosts the orders while `job` runs, and closes the state. Releases before the option `history` need `hasHistory: false`. */
+/** Hosts the orders while `job` runs, and closes the state. */
 export async function withOrders(
   api: Release,
   state: ActorState,
   job: (orders: ActorsOf) => Promise<unknown>,
-  hasHistory = true,
 ): Promise<void> {
   await using _ = state;
   const states = { unpaid: { on: { pay: "paid" } }, paid: { initial: "packing", states: { packing: {} } } };
   const machine = createMachine({ version: "1", initial: "unpaid", states });
   await using node = api.createNode({ path: "shop", transport: api.memoryTransport(), commandTimeoutMs: PATIENCE_MS });
   await node.start();
-  await api.actors(node).host([api.actorKind("order", machine, hasHistory ? { history: HISTORY } : {})], { state });
+  await api.actors(node).host([api.actorKind("order", machine, { history: HISTORY })], { state });
   await job(api.actors(node).of("order"));
 }
 

@@ -42,17 +42,14 @@ async function write(api: Release, storage: string): Promise<void> {
   await childWaitingFor(app, "begin");
 }
 
-async function finish(api: Release, storage: string, keyCount: number): Promise<void> {
+async function check(api: Release, storage: string): Promise<void> {
   await using app = await start(api, storage);
   const id = await pay(app);
   await app.workflows.signal(id, "end");
   await app.workflows.result("order", WAIT);
   const before = (await app.store.get("keys"))?.value as readonly unknown[];
-  assert.equal(new Set([...before, ...(await keysOf(app, id))]).size, keyCount);
+  assert.equal(new Set([...before, ...(await keysOf(app, id))]).size, 2);
 }
 
 /** The keys name the archives in frozen-inherited-keys. */
-export const INHERITED_KEY_FORMATS = onAppStorages({ write, check: (api, storage) => finish(api, storage, 2) });
-
-/** The same sample for 0.6.0, which gives both steps new keys. */
-export const IGNORED_KEY_FORMATS = onAppStorages({ write, check: (api, storage) => finish(api, storage, 4) });
+export const INHERITED_KEY_FORMATS = onAppStorages({ write, check });

@@ -19,7 +19,7 @@ function start(api: Release, storage: string, hosted: Partial<AppOptions> = {}):
 }
 
 /** Also leaves a task that is still retried after three failures. */
-export async function leaveRedriven(tasks: Tasks): Promise<void> {
+async function leaveRedriven(tasks: Tasks): Promise<void> {
   const worker = await tasks.work({}, { types: ["mail", "fax"] });
   for (const id of REDRIVEN) {
     await tasks.create({ type: "mail", id, input: id, retry: { maxAttempts: 1 } });
@@ -31,7 +31,7 @@ export async function leaveRedriven(tasks: Tasks): Promise<void> {
   assert.match((await tasks.explain("r4")).explanation, /in the backlog/);
 }
 
-export async function finishRedriven(tasks: Tasks): Promise<void> {
+async function finishRedriven(tasks: Tasks): Promise<void> {
   await tasks.work({ mail: ({ input, attempt }) => [input, attempt], fax: ({ attempt }) => attempt });
   for (const id of REDRIVEN) assert.deepEqual(await tasks.result(id, WAIT), [id, 1]);
   assert.equal(await tasks.result("retrying", WAIT), 4);
@@ -47,7 +47,9 @@ async function leaveUndeclared(api: Release, connectionString: string): Promise<
 
 async function finishUndeclared(api: Release, connectionString: string): Promise<void> {
   const welcome = api.task("welcome", api.operation<null, number>(), { retry: { maxAttempts: 7 } });
-  await using app = await start(api, connectionString, { tasks: welcome.handler(({ attemptsMax }) => attemptsMax) });
+  await using app = await startShop(api, connectionString, {
+    tasks: welcome.handler(({ attemptsMax }) => attemptsMax),
+  });
   assert.equal(await app.tasks.result("early", WAIT), 7);
 }
 

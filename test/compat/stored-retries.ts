@@ -7,7 +7,7 @@ import type { StoredFormat } from "./stored-formats.js";
 
 const CENTURY_MS = 99 * 365 * 86_400_000;
 
-export async function leaveRetries(tasks: Tasks): Promise<void> {
+async function leaveRetries(tasks: Tasks): Promise<void> {
   await tasks.create({ type: "mail", id: "fills the window", delayMs: CENTURY_MS });
   const worker = await tasks.work({}, { types: ["mail"] });
   for (const [id, initialDelayMs] of Object.entries({ later: CENTURY_MS, soon: 500 })) {

@@ -122,7 +122,7 @@ async function writeTasks({ tasks }: Release, root: Node): Promise<void> {
   const queue = tasks(root);
   await using worker = await queue.work({ mail: () => "sent", fax: () => Promise.reject(new Error("no line")) });
   await queue.create({ id: "completed", type: "mail", idempotencyKey: "order-1" });
-  await queue.create({ id: "dead", type: "fax", input: "page", attempts: 1 });
+  await queue.create({ id: "dead", type: "fax", input: "page", retry: { maxAttempts: 1 } });
   await queue.result("completed", WAIT);
   await assert.rejects(queue.result("dead", WAIT));
   await worker.close();

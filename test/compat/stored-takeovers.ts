@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
+import type { AppOptions } from "../../src/app.js";
 import { queryOnce } from "../support/postgres-replica.js";
 import type { Release } from "./entry-points.js";
 import { assertMatches, until, WAIT } from "./expectations.js";
@@ -34,9 +35,9 @@ async function leaveExited(connectionString: string): Promise<void> {
   await until(() => hasProofAndVote(connectionString));
 }
 
-async function finishExited(api: Release, connectionString: string): Promise<void> {
+async function finishExited(api: Release, connectionString: string, options: Partial<AppOptions>): Promise<void> {
   assert.ok(await hasProofAndVote(connectionString));
-  await using app = await startShop(api, connectionString, { ...NO_ELECTION, tasks: { long: () => "done" } });
+  await using app = await startShop(api, connectionString, { ...options, tasks: { long: () => "done" } });
   assert.equal(await app.tasks.result("long", WAIT), "done");
   assertMatches(await app.tasks.explain("long"), { interruptions: 1 });
 }
@@ -52,19 +53,26 @@ async function leaveSuspected(api: Release, connectionString: string): Promise<v
   await successor.tasks.create({ type: "mail", id: "mail" }, WAIT);
 }
 
-async function finishSuspected(api: Release, connectionString: string): Promise<void> {
-  await using app = await startShop(api, connectionString, { ...NO_ELECTION, tasks: { mail: () => "sent" } });
+async function finishSuspected(api: Release, connectionString: string, options: Partial<AppOptions>): Promise<void> {
+  await using app = await startShop(api, connectionString, { ...options, tasks: { mail: () => "sent" } });
   assert.equal(await app.tasks.result("mail", WAIT), "sent");
 }
 
-/** The keys name the archives in frozen-takeovers. */
-export const TAKEOVER_FORMATS: Readonly<Record<string, StoredFormat>> = {
-  exited: {
-    write: (_api, folder) => writeDump(folder, leaveExited),
-    check: async (api, folder) => finishExited(api, await loadDump(folder)),
-  },
-  suspected: {
-    write: (api, folder) => writeDump(folder, (database) => leaveSuspected(api, database)),
-    check: async (api, folder) => finishSuspected(api, await loadDump(folder)),
-  },
-};
+function formatsWith(options: Partial<AppOptions>): Readonly<Record<string, StoredFormat>> {
+  return {
+    exited: {
+      write: (_api, folder) => writeDump(folder, leaveExited),
+      check: async (api, folder) => finishExited(api, await loadDump(folder), options),
+    },
+    suspected: {
+      write: (api, folder) => writeDump(folder, (database) => leaveSuspected(api, database)),
+      check: async (api, folder) => finishSuspected(api, await loadDump(folder), options),
+    },
+  };
+}
+
+/** The keys name the archives in frozen-takeovers. A log of an older wire version is taken over only after a silence. */
+export const TAKEOVER_FORMATS = formatsWith({});
+
+/** The same samples, for data of this wire version. */
+export const IMMEDIATE_TAKEOVER_FORMATS = formatsWith(NO_ELECTION);

@@ -19,7 +19,7 @@ const machine = createMachine({
 type Job = (books: ActorsOf, flows: Workflows) => Promise<unknown>;
 
 /** Hosts the actors and runs the workflows while `job` runs. */
-export async function asHost(api: Release, connectionString: string, job: Job): Promise<void> {
+async function asHost(api: Release, connectionString: string, job: Job): Promise<void> {
   await using state = api.postgresActors({ connectionString, shards: 1 });
   await using runs = api.postgresState({ connectionString });
   await using node = api.createNode({ path: "shop", transport: api.memoryTransport(), commandTimeoutMs: PATIENCE_MS });
@@ -28,13 +28,13 @@ export async function asHost(api: Release, connectionString: string, job: Job): 
   await job(api.actors(node).of("book"), api.workflows(node, { state: runs }));
 }
 
-export async function prepare(books: ActorsOf, flows: Workflows): Promise<void> {
+async function prepare(books: ActorsOf, flows: Workflows): Promise<void> {
   await books.create("b-1");
   await flows.start([{ id: "approve", signal: "approved" }], { id: "r-1" });
 }
 
 /** Commits posts and a signal from a process that applies neither. */
-export async function leaveWaiting(api: Release, connectionString: string): Promise<void> {
+async function leaveWaiting(api: Release, connectionString: string): Promise<void> {
   await using state = api.postgresActors({ connectionString });
   await using runs = api.postgresState({ connectionString });
   await using node = api.createNode({ path: "caller", transport: api.memoryTransport() });
@@ -50,7 +50,7 @@ export async function leaveWaiting(api: Release, connectionString: string): Prom
   await transaction.query("commit");
 }
 
-export async function finish(books: ActorsOf, flows: Workflows): Promise<void> {
+async function finish(books: ActorsOf, flows: Workflows): Promise<void> {
   const { context } = await books.until("b-1", (view: { context: { notes: unknown[] } }) =>
     view.context.notes.includes("last"),
   );
@@ -59,7 +59,7 @@ export async function finish(books: ActorsOf, flows: Workflows): Promise<void> {
 }
 
 /** The keys name the archives in frozen-transactions. */
-export const TRANSACTION_FORMATS: Readonly<Record<string, StoredFormat>> = {
+export const TRANSACTION_FORMATS: Readonly<Record<"postgres", StoredFormat>> = {
   postgres: {
     write: (api, folder) =>
       writeDump(folder, async (connectionString) => {
@@ -71,7 +71,7 @@ export const TRANSACTION_FORMATS: Readonly<Record<string, StoredFormat>> = {
 };
 
 /** Commits the creation of an actor and a post to it, and then a post to the actor of `prepare`. */
-export async function leaveCreation(api: Release, storage: string): Promise<void> {
+async function leaveCreation(api: Release, storage: string): Promise<void> {
   await using state = api.postgresActors({ connectionString: storage });
   await using node = api.createNode({ path: "caller", transport: api.memoryTransport() });
   const books = api.actors(node).of("book", { state });
@@ -85,14 +85,14 @@ export async function leaveCreation(api: Release, storage: string): Promise<void
   await transaction.query("commit");
 }
 
-export async function finishCreation(books: ActorsOf): Promise<void> {
+async function finishCreation(books: ActorsOf): Promise<void> {
   await eventually(async () => assert.deepEqual((await books.get("b-2"))?.context, { notes: [EXACT, "last"] }));
   await eventually(async () => assert.deepEqual((await books.get("b-1"))?.context, { notes: ["other"] }));
   assert.deepEqual(await books.deadLetters(), []);
 }
 
 /** The keys name the archives in frozen-creations. */
-export const CREATION_FORMATS: Readonly<Record<string, StoredFormat>> = {
+export const CREATION_FORMATS: Readonly<Record<"postgres", StoredFormat>> = {
   postgres: {
     write: (api, folder) =>
       writeDump(folder, async (connectionString) => {

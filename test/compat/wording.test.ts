@@ -1,9 +1,8 @@
-/** Decisions are the same when our messages are reworded, and beside 0.5.0, which has only their text. */
+/** Decisions are the same when our messages are reworded. */
 import { writeFile } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { NodeFactory } from "fractal-tree";
-import { afterAll, describe, expect, it, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { setup } from "xstate";
 import type { rewordSilence } from "../../src/cli/storage.js";
 import { commandText, type withCommands } from "../../src/cli/terminal/advice.js";
@@ -28,23 +27,15 @@ interface Readers {
 
 const FILES = ["index", "app", "services", "workflows", "cli/storage", "cli/terminal/advice", "workflows/held/owners"];
 const reworded = await loadReworded<Release & Readers>(FILES.map((name) => `src/${name}.ts`));
-const [current, old] = await Promise.all([loadRelease("current"), loadRelease("d39edd44")]);
+const current = await loadRelease("current");
 const GPU = { capabilities: ["gpu"] };
 const STEP = { id: "render", needs: ["gpu"] };
 
-// The packed release loads Ajv with `require` when it checks a step's handoff.
-vi.stubGlobal("require", createRequire(import.meta.url));
-afterAll(() => vi.unstubAllGlobals());
-
-describe.each([
-  ["with reworded messages", reworded, reworded],
-  ["with a root and a worker of 0.5.0", current, old],
-  ["with an orchestrator of 0.5.0", old, current],
-])("a step at a worker, %s,", (_, ofOrchestrator, ofRest) => {
+describe("a step at a worker, with reworded messages,", () => {
   async function setUp(render: () => unknown) {
     const world = new World();
-    const start = async (api: Release, path: string, more = {}): Promise<Node> => {
-      const node = api.createNode({
+    const start = async (path: string, more = {}): Promise<Node> => {
+      const node = reworded.createNode({
         path,
         logger: logbook().logger,
         clock: world.clock,
@@ -55,11 +46,11 @@ describe.each([
       await world.settle(node.until("SYNCHRONIZED"));
       return node;
     };
-    await start(ofRest, "shop", ofRest.hosting(ofRest.memoryLog({ clock: world.clock })));
-    const flows = settling(world, ofOrchestrator.workflows(await start(ofOrchestrator, "shop.a")));
+    await start("shop", reworded.hosting(reworded.memoryLog({ clock: world.clock })));
+    const flows = settling(world, reworded.workflows(await start("shop.a")));
     const host = world.process();
-    const worker = await start(ofRest, "shop.b", { transport: host.transport });
-    await world.settle(ofRest.workSteps(worker, { render }, { ...GPU, slots: 2 }));
+    const worker = await start("shop.b", { transport: host.transport });
+    await world.settle(reworded.workSteps(worker, { render }, { ...GPU, slots: 2 }));
     const stepAfter = async (ms: number) => {
       await world.run(ms);
       return (await flows.get("r")).steps["render"];
@@ -82,7 +73,7 @@ describe.each([
   });
 
   it("is pending again after a pause while it is snoozed", async () => {
-    const { flows, stepAfter } = await setUp(() => Promise.reject(ofRest.snooze(60_000)));
+    const { flows, stepAfter } = await setUp(() => Promise.reject(reworded.snooze(60_000)));
     await flows.start([STEP], { id: "r" });
     await stepAfter(300);
     await flows.pause("r");
@@ -108,27 +99,23 @@ describe.each([
   });
 });
 
-it.each([
-  ["with reworded messages", reworded, reworded],
-  ["that 0.5.0 has stored", old, current],
-  ["after a rollback", current, old],
-])("retries a failed merge %s", async (_, writer, reader) => {
+it("retries a failed merge with reworded messages", async () => {
   const target = await folderWith({ x: "old" });
   const storage = `file:${await folderWith()}`;
   const edit = async (stream: RunningWorkstream): Promise<void> => {
     await stream.writeFile("x", "new");
     await writeFile(join(target, "x"), "edited");
   };
-  const open = async (api: Release, node: Node) => {
-    await api.workstreams(node).work({ edit });
-    return api.workstreams(node).open("g", { target, streams: [{ id: "edit" }] });
+  const open = async (node: Node) => {
+    await reworded.workstreams(node).work({ edit });
+    return reworded.workstreams(node).open("g", { target, streams: [{ id: "edit" }] });
   };
   {
-    await using app = await startShop(writer, storage, {});
-    await expect((await open(writer, app.node)).converge()).rejects.toMatchObject({ status: { state: "failed" } });
+    await using app = await startShop(reworded, storage, {});
+    await expect((await open(app.node)).converge()).rejects.toMatchObject({ status: { state: "failed" } });
   }
-  await using app = await startShop(reader, storage, {});
-  const group = await open(reader, app.node);
+  await using app = await startShop(reworded, storage, {});
+  const group = await open(app.node);
   await writeFile(join(target, "x"), "old");
   await group.retryMerge();
   await group.converge();

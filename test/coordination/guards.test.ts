@@ -3,7 +3,8 @@ import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { guardRequests, readGuarded, type RequestLike, TOKEN_HEADER, writeGuarded } from "../../src/services.js";
+import { guardRequests, readGuarded, type RequestLike, writeGuarded } from "../../src/services.js";
+import { TOKEN_HEADER } from "../../src/coordination/guards/http.js";
 
 interface Sent extends RequestLike {
   readonly url: string;

@@ -105,9 +105,9 @@ test("it shows what is missing and exits with 1 if the work does not finish", as
   expect(code).toBe(1);
 });
 
-test("it passes other flags to the tree's demo", async () => {
-  const output = expect.stringContaining("--processes") as string;
-  expect(await startDemo("--help").ended()).toEqual({ code: 0, output });
+test.each(["--processes", "--servers"])("it rejects %s with a usage line", async (flag) => {
+  const output = expect.stringMatching(new RegExp(`${flag}.*\nusage: npm run demo `)) as string;
+  expect(await startDemo(flag).ended()).toEqual({ code: 2, output });
 });
 
 test("the count finds a lost charge beside a doubled one", () => {

@@ -19,6 +19,7 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
 /** The names of the examples that have a test below. */
 const TESTED = [
+  "consensus",
   "inspector",
   "leader",
   "locks",
@@ -163,6 +164,20 @@ describe("a supervised child", () => {
 describe("locks", () => {
   it("keep a stock right, and tell who has them", async () => {
     expect(await run("locks")).toBe("100 left after 50 changes at once\nshop.orders has it, shop.returns waits\n");
+  });
+});
+
+describe("three members of Raft", () => {
+  it("keep their data through the leader's death, fence its lock, and meet at a barrier", async () => {
+    const story = [
+      String.raw`^([abc]) is elected, and stores 25 orders\n`,
+      String.raw`\1 holds the lock with token \d+, and dies\n`,
+      String.raw`(?!\1)([abc]) is elected, reads 25 orders, and gets the lock with token \d+\n`,
+      String.raw`a late write with \1's token is rejected: STALE_TOKEN\n`,
+      String.raw`\1 restarts from its folder, and reads 25 orders\n`,
+      String.raw`(?:[abc] arrives at the barrier\n){3}(?:[abc] passes the barrier\n){3}$`,
+    ];
+    expect(await run("consensus")).toMatch(new RegExp(story.join("")));
   });
 });
 

@@ -152,7 +152,7 @@ export function describeLog(engine: string, open: () => Promise<LogStage>): void
       const decide = () => ({ answer: null, changes: [{ table: "tasks", key: "17", value: [] }] });
       await hostMachine({ ...counter, name: "tasks", decide }, term).propose({ name: "n", add: 1 });
       expect(() => hostMachine(createTasks(), term)).toThrowError(
-        "has tasks of version 1, which version 2 cannot read",
+        "has tasks of version 1, which version 6 cannot read",
       );
       await hostMachine({ ...counter, name: "unused" }, term).propose({ name: "n", add: 1 });
       expect(() => hostMachine({ ...createTasks(), name: "unused" }, term)).not.toThrowError();

@@ -1,6 +1,8 @@
 /** The store on a real log: what one host decides, the next one knows, and its watchers miss nothing. */
 import { expect, it } from "vitest";
-import { createStore, STORE_HOST, StoreWatches } from "../../machines/index.js";
+import { createStore } from "../../machines/store/store.js";
+import { STORE_HOST } from "../../machines/store/requests.js";
+import { StoreWatches } from "../../machines/store/watches.js";
 import type { StoreNotice, StorePush, StoreRequest, StoreVersion } from "../../machines/store/requests.js";
 import { elect, hostMachine, memoryLog, type Term } from "../../src/index.js";
 

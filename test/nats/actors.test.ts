@@ -1,16 +1,13 @@
 /** Durable actors on several hosts over a real server, each process with a connection of its own. */
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { actorLogNames, actors, type ActorState, logActors, postgresActors } from "../../src/actors.js";
-import { tooOldMessage } from "../../src/base/release.js";
 import { createClient, createNode, type Endpoint, memoryLog, type Node, type Transport } from "../../src/index.js";
 import { clientPermissions, jetStreamLog, natsPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { listKind, range } from "../actors/cluster/kit.js";
-import { loadRelease } from "../compat/releases.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
-import { DirectStage } from "./direct-stage.js";
 import { authorization, openAs, TREE } from "./permission-stage.js";
 
 const SHARDS = 2;
@@ -105,23 +102,4 @@ it("hosts hand their actors over on PostgreSQL", async () => {
   expect(
     await handOver(server, () => postgresActors({ connectionString: postgres.connectionString, shards: SHARDS })),
   ).toEqual([]);
-});
-
-it("an old root is named in the error, and an old node in between does no harm", async () => {
-  const server = await startNatsServer();
-  onTestFinished(() => server.stop());
-  const old = { release: await loadRelease("fb408a5") };
-  const stage = new DirectStage(server);
-  const root = await stage.node({ path: "shop" }, old);
-  await stage.node({ path: "shop.middle" }, old);
-  const node = await stage.node({ path: "shop.middle.a" });
-  const lists = actors(await stage.client("gateway")).of(listKind);
-  const tooOld = tooOldMessage("the root shop");
-  await expect(actors(node).host([listKind])).rejects.toThrow(tooOld);
-  await expect(lists.get("x")).rejects.toThrow(tooOld);
-
-  await root.stop();
-  await stage.node({ path: "shop" });
-  await actors(node).host([listKind]);
-  expect(await lists.create("x")).toMatchObject({ value: "open" });
 });

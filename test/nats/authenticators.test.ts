@@ -34,7 +34,6 @@ describe("a file as another tool has saved it", () => {
     ["CRLF", (text) => Buffer.from(`${text}\n`.replaceAll("\n", "\r\n"))],
     ["CR", (text) => Buffer.from(`${text}\n`.replaceAll("\n", "\r"))],
     ["spaces and blank lines", (text) => Buffer.from(`\n  ${text.replaceAll("\n", " \n\n\t")} `)],
-    ["UTF-16 with a mark", (text) => Buffer.from(`\uFEFF${text}\r\n`, "utf16le")],
     ["a string", (text) => `\uFEFF${text}\r\n`],
     ["an ArrayBuffer", (text) => Uint8Array.from(Buffer.from(`${text}\n`.replaceAll("\n", "\r\n"))).buffer],
   ])("gives the same login: %s", (_, save) => {
@@ -42,6 +41,13 @@ describe("a file as another tool has saved it", () => {
     expect(nats.credsAuthenticator(saved(creds))("nonce")).toEqual(login);
     expect(nats.jwtAuthenticator(saved(jwt), () => saved(seed))("nonce")).toEqual(login);
     expect(nats.nkeyAuthenticator(saved(seed))("nonce")).toEqual({ nkey: login.nkey, sig: login.sig });
+  });
+
+  it("is rejected with the cause if it was saved as UTF-16", () => {
+    const saved = (text: string) => Buffer.from(`\uFEFF${text}\r\n`, "utf16le");
+    const cause = /^the file with the NATS credentials cannot be read: it is not UTF-8 text; save it as UTF-8$/;
+    expect(() => nats.credsAuthenticator(saved(creds))("nonce")).toThrow(cause);
+    expect(() => nats.nkeyAuthenticator(saved(seed))("nonce")).toThrow(cause);
   });
 
   it("is read again at each login", () => {

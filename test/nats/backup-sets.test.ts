@@ -7,7 +7,6 @@ import { backupSet, catalogsLast, type TakeBackup, verifySet } from "../../src/c
 import { backupLog, type Log, memoryLog, restoreLog, restoreLogs } from "../../src/index.js";
 import { restoreRaftFolder } from "../../src/raft.js";
 import { actor, idsOf } from "../actors/state/samples.js";
-import { loadRelease } from "../compat/releases.js";
 import { scratchFolder } from "../log/raft/folders.js";
 
 const SHARDS = [0, 1, 2];
@@ -126,11 +125,4 @@ it("keeps the previous set when a backup fails halfway, and needs no overwrite f
   await expect(backupSet(ACTORS, failing, { file: path("new") })).rejects.toThrow("cut");
   await save("new");
   expect(readdirSync(path("new"))).toEqual(readdirSync(path("saved")));
-});
-
-it("writes sets that 13405a03 restores", async () => {
-  const [{ files }, log] = [await setUp(), memoryLog()];
-  const release = await loadRelease("13405a03");
-  for (const file of files) await release.restoreLog(file, { log });
-  expect(await idsIn(log)).toEqual(ALL);
 });

@@ -240,7 +240,9 @@ describe("a restore", () => {
         result: Array.from(tables.entries("$leases"), ([name]) => name),
       }));
       const renew = (lease: string, caller: string | null) =>
-        term.decide(new HostDecisions([]).renew({ lease, told: 0, seen: [0, 0], wantedMs: 0 }, caller));
+        term.decide(
+          new HostDecisions([]).renew({ lease, told: 0, seen: [0, 0], wantedMs: 0, attachedBytesMax: 0 }, caller),
+        );
       return Promise.all(names.flatMap((lease) => ["shop", "shop.waiter", null].map((caller) => renew(lease, caller))));
     });
     expect(renewals.map(({ status }) => status)).toEqual(Array.from({ length: 6 }, () => "gone"));

@@ -16,15 +16,11 @@ import type { NatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { TREE } from "./permission-stage.js";
 
-export const CURRENT = { connectNats, createClient, createNode };
-export type Release = typeof CURRENT;
-
 export const COMMANDS = { who: (_: unknown, { path, caller }: HandlerContext): string => `${caller} at ${path}` };
 
 interface Launch {
   /** The NATS user, on a server that has users. */
   readonly user?: string;
-  readonly release?: Release;
   /** How long a silent member is waited for, milliseconds. By default a busy machine makes no process suspect. */
   readonly pauseMs?: number;
 }
@@ -47,16 +43,14 @@ export class DirectStage {
   }
 
   async node(options: Omit<NodeOptions, "transport">, launch: Launch = {}): Promise<Node> {
-    const { release = CURRENT } = launch;
-    const node = await this.#launch(launch, (common) => release.createNode({ ...common, ...options }));
+    const node = await this.#launch(launch, (common) => createNode({ ...common, ...options }));
     await node.start();
     await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
     return node;
   }
 
   client(name: string, launch: Launch = {}): Promise<Client> {
-    const { release = CURRENT } = launch;
-    return this.#launch(launch, (common) => release.createClient({ ...common, root: "shop", name }));
+    return this.#launch(launch, (common) => createClient({ ...common, root: "shop", name }));
   }
 
   routeOf(caller: Endpoint): string | undefined {
@@ -76,10 +70,10 @@ export class DirectStage {
   }
 
   async #launch<Started extends Endpoint>(
-    { user, release = CURRENT, pauseMs = PATIENCE_MS }: Launch,
+    { user, pauseMs = PATIENCE_MS }: Launch,
     create: (common: { readonly transport: Transport }) => Started,
   ): Promise<Started> {
-    const transport = await release.connectNats({
+    const transport = await connectNats({
       servers: this.#server.url,
       tree: TREE,
       ...(user !== undefined && { user, pass: "pw" }),

@@ -1,28 +1,23 @@
-/** The hint "no responders" on a real server, with both clients and the permissions of the previous release. */
+/** The hint "no responders" on a real server, with both clients and the users' permissions. */
 import { MessageChannel } from "node:worker_threads";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import * as core from "../../src/index.js";
 import * as nats from "../../src/nats.js";
 import { lendTransport, type MessagePort, PortTransport } from "../../src/tree/transport/port-transport.js";
-import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { clientsOf } from "./clients-of.js";
 import { authorization, eventually, TREE as tree } from "./permission-stage.js";
 
-type Release = typeof core & typeof nats;
-
-const current: Release = { ...core, ...nats };
-const previous = (await loadRelease(PREVIOUS)) as unknown as Release;
 /** The detector suspects nobody in these tests. */
 const UNHURRIED = { failureDetector: { pauseMs: PATIENCE_MS, deadMs: 2 * PATIENCE_MS }, commandTimeoutMs: PATIENCE_MS };
 
 let server: NatsServer;
 beforeAll(async () => {
   const config = authorization({
-    shop: previous.natsPermissions("shop", { tree, pools: ["orders"], direct: true }),
-    member: previous.natsPermissions("shop.orders", { tree, members: true, direct: true }),
-    gateway: previous.clientPermissions({ tree, root: "shop", name: "gateway", directTo: ["shop.orders"] }),
+    shop: nats.natsPermissions("shop", { tree, pools: ["orders"], direct: true }),
+    member: nats.natsPermissions("shop.orders", { tree, members: true, direct: true }),
+    gateway: nats.clientPermissions({ tree, root: "shop", name: "gateway", directTo: ["shop.orders"] }),
     admin: null,
   });
   server = await startNatsServer({ config });
@@ -30,10 +25,10 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 
 describe.each(["default", "nats2"] as const)("with the client %s", (client) => {
-  async function open(user: string, release = current) {
+  async function open(user: string) {
     const errors: Error[] = [];
     const url = server.url.replace("//", `//${user}:pw@`);
-    const { transport, close } = await clientsOf(release)[client](url, user, {
+    const { transport, close } = await clientsOf(nats)[client](url, user, {
       tree,
       onError: (error) => errors.push(error),
     });
@@ -44,26 +39,20 @@ describe.each(["default", "nats2"] as const)("with the client %s", (client) => {
     return transport;
   }
 
-  async function start(user: string, release: Release, options: Omit<core.NodeOptions, "transport">) {
-    const transport = await open(user, release);
-    const node = release.createNode({ ...UNHURRIED, ...options, transport });
+  async function start(user: string, options: Omit<core.NodeOptions, "transport">) {
+    const transport = await open(user);
+    const node = core.createNode({ ...UNHURRIED, ...options, transport });
     onTestFinished(() => node.stop({ timeoutMs: 100 }).then(() => {}));
     await node.start();
     return { node, transport };
   }
 
-  it.each([
-    { direct: false, parent: "current", members: "current" },
-    { direct: false, parent: "current", members: "previous" },
-    { direct: true, parent: "current", members: "current" },
-    { direct: true, parent: "previous", members: "previous" },
-  ] as const)("a member whose connection has closed gets no more calls: %o", async ({ direct, ...names }) => {
-    const [parent, members] = [{ current, previous }[names.parent], { current, previous }[names.members]];
-    const children = [parent.pool("orders", { direct, membersMin: 2 })];
-    const shop = await start("shop", parent, { path: "shop", children });
-    const a = await start("member", members, { path: "shop.orders.a", commands: { who: () => "a" } });
-    await start("member", members, { path: "shop.orders.b", commands: { who: () => "b" } });
-    await parent.poolAt(shop.node, "shop.orders").untilReady();
+  it.each([false, true])("a member whose connection has closed gets no more calls (direct: %s)", async (direct) => {
+    const children = [core.pool("orders", { direct, membersMin: 2 })];
+    const shop = await start("shop", { path: "shop", children });
+    const a = await start("member", { path: "shop.orders.a", commands: { who: () => "a" } });
+    await start("member", { path: "shop.orders.b", commands: { who: () => "b" } });
+    await core.poolAt(shop.node, "shop.orders").untilReady();
     let route: string | undefined;
     const telemetry = { begin: () => ({ end: (end: core.ActivityEnd) => void (route = end.route) }) };
     const transport = await open("gateway");

@@ -14,7 +14,6 @@ import {
   recoverRaftCluster,
   restoreRaftFolder,
 } from "../../src/raft.js";
-import { loadRelease } from "../compat/releases.js";
 import { eventually } from "../support/eventually.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { get, put } from "../log/raft/kit.js";
@@ -132,17 +131,6 @@ it("recovers every log from one survivor, and rejects the old members", async ()
   expect(await old.status()).toMatchObject({ leader: null });
 });
 
-it("recovers a folder of release fb408a5, which then stands back from it", async () => {
-  const { path, start } = setUp();
-  const previous = await loadRelease("fb408a5");
-  const old = previous.raftLog({ dir: path("main") });
-  await lead(old, (term) => put(term, "old")).finally(() => old.close());
-  const { cluster } = await recoverRaftCluster(path("main"));
-  await using outdated = previous.raftLog({ dir: path("main"), onWarning: () => {} });
-  expect(await outdated.ended).toMatchObject({ reason: "wrongMembers" });
-  expect(await lead(start("main", { members: ["main"], cluster }), get)).toBe("old");
-});
-
 it("keeps one of three folders that were all recovered, and the others join it with new folders", async () => {
   const stage = setUp();
   const { start, path } = stage;
@@ -168,35 +156,6 @@ it("repeats a recovery that was interrupted after it had copied the old data", a
   await expect(initRaftCluster({ dir: path("main") })).rejects.toThrow("member main of the cluster two");
   renameSync(keptFile, path("main/wal"));
   expect(await lead(start("main", { members: ["main"] }), get)).toBe("kept");
-});
-
-it("shares a restored log without a cluster id with members of release 13405a03", async () => {
-  const { path, start, transport, warnings } = setUp();
-  const previous = await loadRelease("13405a03");
-  const options = { members: ["main"], transport, silenceMs: 3_000, onWarning: () => {} };
-  const old = (member: string, dir = member) => previous.raftLog({ ...options, member, dir: path(dir) });
-  const replaced = [old("main", "old-main"), old("b", "old-b")] as const;
-  await replaced[0].add("b");
-  await lead(replaced[0], (term) => put(term, "saved"));
-  await backupRaftLog("x", { dir: path("old-main"), file: path("x") });
-  for (const log of replaced) await log.close();
-
-  // The replaced member knows main by its old disk, which must not end the restored one.
-  await restoreRaftFolder(path("x"), { dir: path("main") });
-  await using stale = old("b", "old-b");
-  const main = start("main", { members: ["main"] });
-  await eventually(() => expect(warnings.join()).toContain("rejects b, whose data"));
-  await using c = old("c");
-  await main.add("c");
-  expect(await stale.status()).toMatchObject({ leader: null });
-
-  // Release 13405a03 knows no histories, and would take the replaced member's word that main has lost its disk.
-  await Promise.all([stale.close(), main.close()]);
-  await using rolledBack = old("main");
-  await rolledBack.ready();
-  const d = start("d", { members: ["main"] });
-  await c.add("d");
-  expect(await lead(d, get)).toBe("saved");
 });
 
 it("rejects the recovery of a folder without data", async () => {

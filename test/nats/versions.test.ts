@@ -1,105 +1,84 @@
-/** This version beside earlier ones, from their tarballs in test/versions, over a real server. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { createNode, type Node, type NodeOptions, pool } from "../../src/index.js";
-import { connectNats } from "../../src/nats.js";
-import { Observer } from "../../src/operations/observe/observer.js";
+/** This release meets the previous one, which has another wire version, over a real server. */
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { UPGRADE_STEP } from "../../src/base/upgrade-step.js";
+import type { Release } from "../compat/entry-points.js";
 import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
-import { PATIENCE_MS } from "../support/patience.js";
 
-const present = { createNode, connectNats };
-type Version = typeof present;
-
-const UNHURRIED = {
-  failureDetector: { pauseMs: PATIENCE_MS, deadMs: 2 * PATIENCE_MS },
-  commandTimeoutMs: PATIENCE_MS,
-  shutdownTimeoutMs: PATIENCE_MS,
-};
+const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
 
 let server: NatsServer;
-const ends: (() => Promise<void>)[] = [];
 beforeAll(async () => void (server = await startNatsServer()));
 afterAll(() => server.stop());
-afterEach(async () => {
-  for (const end of ends.splice(0)) await end();
-});
 
-async function start(version: Version, options: Omit<NodeOptions, "transport">): Promise<Node> {
-  const transport = await version.connectNats({ servers: server.url, tree: "versions" });
-  const node = version.createNode({ ...UNHURRIED, ...options, transport });
-  ends.unshift(() => node.stop().then(() => transport.close()));
-  await node.start();
-  await node.until("SYNCHRONIZED");
-  return node;
+async function connect(release: Release, tree: string) {
+  const transport = await release.connectNats({ servers: server.url, tree });
+  onTestFinished(() => transport.close());
+  const warnings: string[] = [];
+  const warn = (_: object, message = ""): void => void warnings.push(message);
+  return { warnings, options: { transport, logger: { debug() {}, info() {}, warn, error: warn } } };
 }
 
-const RELEASES = [
-  PREVIOUS,
-  "b4eaf577",
-  "e6e273f1",
-  "cc7d8752",
-  "e67a37e7",
-  "60b15800",
-  "d39edd44",
-  "ca6f2a5a",
-  "14d962d3",
-  "ffb50437",
-  "9c5d8c58",
-  "13405a03",
-  "fb408a5",
-  "protocol-2",
-  "protocol-1",
-];
+async function startNode(release: Release, tree: string, path: string) {
+  const { warnings, options } = await connect(release, tree);
+  const node = release.createNode({ path, commands: { one: () => 1 }, ...options });
+  onTestFinished(() => node.stop());
+  await node.start();
+  return { node, warnings };
+}
 
-describe.each(RELEASES)("beside %s.tgz", (name) => {
-  let earlier: Version;
-  beforeAll(async () => void (earlier = await loadRelease(name)));
+const OLD_CHILD = `it speaks wire version 4, and shop speaks 5; ${UPGRADE_STEP}`;
+const OLD_PARENT = "it speaks protocol versions 5 to 5, and shop 1 to 4: update fractal-tree at shop";
 
-  it("a pool is updated and rolled back under load, and each call runs once", async () => {
-    const shop = await start(present, { path: "shop", children: [pool("orders")] });
-    const runs: number[] = [];
-    const calls = { made: 0, isOver: false };
-    const load = Array.from({ length: 4 }, async () => {
-      for (; !calls.isOver; calls.made++) await shop.command("orders", "work");
-    });
-    let old: Node | undefined;
-    for (const [n, version] of [earlier, present, earlier].entries()) {
-      const next = await start(version, { path: `shop.orders.m${n}`, commands: { work: async () => runs.push(n) } });
-      await expect.poll(() => runs.includes(n)).toBe(true);
-      await old?.stop();
-      old = next;
-    }
-    calls.isOver = true;
-    await Promise.all(load);
-    expect(runs).toHaveLength(calls.made);
-  });
+it("a parent rejects an old child, and both say why", async () => {
+  const parent = await startNode(current, "child", "shop");
+  const child = await startNode(previous, "child", "shop.eu");
+  await expect.poll(() => child.warnings).toContain(`the parent shop refuses shop.eu: ${OLD_CHILD}`);
+  expect(parent.warnings).toContain(`shop rejects the child eu: ${OLD_CHILD}`);
+  expect([parent.node.children(), child.node.state]).toEqual([[], "DISCONNECTED"]);
+});
 
-  it.skipIf(!name.startsWith("protocol-"))(
-    "operators learn that an earlier node is to be updated, and incidents do it no harm",
-    async () => {
-      const observer = new Observer(await start(present, { path: "shop" }), { timeoutMs: PATIENCE_MS });
-      const eu = await start(earlier, { path: "shop.eu" });
-      await start(present, { path: "shop.eu.a", commands: { one: () => 1 } });
-      expect((await observer.read("node", { path: "shop.eu" })).unseen).toContain("shop.eu runs an older release");
-      await expect(observer.act("node.hold", { path: "shop.eu" }, { who: "ada" })).rejects.toThrow("older release");
-      await eu.command("a", "ft.node.record", { action: "test", target: "", by: "ada", done: true, text: "" });
-      expect(await eu.command("a", "one")).toBe(1);
-    },
-  );
+it("a child does not join an old parent, and says why", async () => {
+  const parent = await startNode(previous, "parent", "shop");
+  const child = await startNode(current, "parent", "shop.eu");
+  await expect.poll(() => child.warnings).toContain(`the parent shop refuses shop.eu: ${OLD_PARENT}`);
+  expect(child.node.health.why).toContain(OLD_PARENT);
+  expect([parent.node.children(), child.node.state]).toEqual([[], "DISCONNECTED"]);
+});
 
-  it("keys, requests and the shutdown pass an earlier node above a pool", async () => {
-    const shop = await start(present, { path: "shop", requests: { quota: () => 7 } });
-    await start(earlier, { path: "shop.eu" });
-    await start(present, { path: "shop.eu.store", children: [pool("orders")] });
-    const member = await start(present, {
-      path: "shop.eu.store.orders.a",
-      commands: { headers: (_, { meta }) => meta },
-    });
-    expect(await member.request("quota")).toBe(7);
-    await expect
-      .poll(() => shop.command("eu.store.orders", "headers", null, { key: "k" }))
-      .toEqual({ "pool-key": "k" });
-    await shop.shutdownTree();
-    expect(await member.ended).toBe("shutdown");
-  });
+it.for([
+  { tree: "old-client", root: current, caller: previous, why: "it speaks wire version 4, and " },
+  { tree: "old-root", root: previous, caller: current, why: "it speaks protocol versions 5 to 5, and " },
+])("a call fails with both versions in the tree $tree", async ({ tree, root, caller, why }) => {
+  await startNode(root, tree, "shop");
+  const { warnings, options } = await connect(caller, tree);
+  await using client = caller.createClient({ root: "shop", name: "tool", ...options });
+  await expect.poll(() => warnings.join()).toContain(why);
+  await expect(client.call("shop", "one", null, { timeoutMs: 100 })).rejects.toThrow(why);
+});
+
+it("a Raft member stays apart from old members, and leaves its folder to their release", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "raft-versions-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const warnings: string[] = [];
+  async function start(release: Release, member: string) {
+    const { transport } = (await connect(release, "raft")).options;
+    const onWarning = ({ message }: Error): void => void warnings.push(message);
+    const log = release.raftLog({ dir: join(folder, member), member, members: ["a", "b", "c"], transport, onWarning });
+    onTestFinished(() => log.close());
+    return log;
+  }
+  const members = await Promise.all(["a", "b", "c"].map((member) => start(previous, member)));
+  await Promise.all(members.map((log) => log.ready()));
+  await members[2]?.close();
+
+  const upgraded = await start(current, "c");
+  const rejection = new RegExp(`Raft member c rejects [ab], whose frames have version 1, not 2; ${UPGRADE_STEP}`);
+  await expect.poll(() => warnings.join("\n")).toMatch(rejection);
+  await upgraded.close();
+  expect((await readFile(join(folder, "c/wal"), "latin1")).slice(0, 4)).toBe("FTW\x01");
+  await (await start(previous, "c")).ready();
 });

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, onTestFinished } from "vitest";
 import { createNode } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
-import { storeState } from "../../src/workflows.js";
+import { storeState } from "../../src/workflows/state/store-state.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { openStore } from "../workflows/features/store-backend.js";
 import { testFeatures } from "../workflows/features/suite.js";

@@ -259,7 +259,12 @@ describe("shards that are claimed together", () => {
       await each.commit({ actors: sleepers(each.shard), counters: new Map([["sent", each.shard + 1]]) });
     const shards = await Promise.all(SHARDS.map((shard) => kind.claim(shard)));
     expect(shards.map(({ counters }) => counters.get("sent"))).toEqual([1, 2, 3, 4]);
-    expect(statements.splice(0)).toHaveLength(1);
+    // A process's first claim also shuts older releases out.
+    await expect.poll(() => statements).toHaveLength(2);
+    expect(statements.splice(0)).toEqual([
+      expect.stringContaining("actors_claim"),
+      expect.stringContaining("set oldest_reader"),
+    ]);
     const queries = [
       { untilMs: 9, limit: 1 },
       { untilMs: 2, limit: 9 },
@@ -318,9 +323,9 @@ describe("the schema", () => {
 
   it("of a newer release is used if it allows that, and otherwise gives up no shard to this one", async () => {
     const kind = await open("order", { schema: "newer" });
-    await admin.query("insert into newer.actor_migrations values (3, 'adds something', 1)");
+    await admin.query("insert into newer.actor_migrations values (4, 'adds something', 1)");
     const shard = await (await open("order", { schema: "newer" })).claim(0);
-    await admin.query("insert into newer.actor_migrations values (4, 'changes something', 4)");
+    await admin.query("insert into newer.actor_migrations values (5, 'changes something', 5)");
     await expect(kind.claim(0)).rejects.toThrow("update fractal-tree");
     await expect(open("order", { schema: "newer" })).rejects.toThrow("update fractal-tree");
     expect((await admin.query("select token::float8 from newer.actor_shards")).rows).toEqual([{ token: shard.token }]);

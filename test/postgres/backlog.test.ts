@@ -5,6 +5,7 @@ import type { NewRow } from "../../machines/tasks/backlog/contract.js";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
 import { createNode, memoryLog, memoryTransport, type Node } from "../../src/index.js";
 import type { CachedStatement } from "../../src/base/postgres/cached-statements.js";
+import { BACKLOG_STATEMENTS } from "../../src/tasks/backlog/postgres-table.js";
 import { Database } from "../../src/base/postgres/database.js";
 import { postgresBacklog } from "../../src/postgres.js";
 import { hosting, type HostingOptions, type RunningTask, type Tasks, tasks } from "../../src/services.js";
@@ -313,7 +314,8 @@ it("looks up a batch of ids after an import without a plan that the server would
   onTestFinished(() => rows.mockRestore());
   const ids = Array.from({ length: 500 }, (_, index) => `id-${index}`);
   expect(await partsOf(backlog).table.find(ids, [])).toEqual([]);
-  const [statement, values] = rows.mock.lastCall as [CachedStatement, unknown[]];
+  const [call, values] = rows.mock.lastCall as [string, unknown[]];
+  const statement = BACKLOG_STATEMENTS.find(({ name }) => call.includes(`.${name}(`)) as CachedStatement;
   const explained = await admin.query(`explain (format json) ${statement.sql("imported")}`, values);
   const jitAboveCost = 100_000;
   expect(explained.rows[0]["QUERY PLAN"][0].Plan["Total Cost"]).toBeLessThan(jitAboveCost);

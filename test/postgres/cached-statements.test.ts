@@ -4,18 +4,18 @@ import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { INBOX } from "../../machines/tasks/backlog/contract.js";
 import { startApp } from "../../src/app.js";
 import { migrateCommand } from "../../src/cli/migrate.js";
-import { LogTable } from "../../src/log/postgres/log-table.js";
+import { LOG_STATEMENTS, LogTable } from "../../src/log/postgres/log-table.js";
 import { LOG_LEDGER } from "../../src/log/postgres/schema.js";
+import { digestOf } from "../../src/base/digest.js";
+import { createFunctions, functionCall } from "../../src/base/postgres/cached-statements.js";
 import { Database, type DatabaseOptions } from "../../src/base/postgres/database.js";
 import { BACKLOG_LEDGER } from "../../src/tasks/backlog/postgres-schema.js";
 import { PostgresTable } from "../../src/tasks/backlog/postgres-table.js";
-import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { startPgBouncer } from "../support/pgbouncer.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 import { countedPool } from "./counted-pool.js";
 
-const CALLS = [expect.stringMatching(/\.log_append_\w+\(/), expect.stringMatching(/\.log_read_\w+\(/)];
-const TEXTS = [expect.stringContaining("insert into"), expect.stringContaining("union all")];
+const CALLS = [expect.stringContaining(".log_append("), expect.stringContaining(".log_read(")];
 
 let server: Postgres;
 let admin: Pool;
@@ -44,24 +44,10 @@ async function openLog(url: string, options: DatabaseOptions): Promise<() => Pro
   };
 }
 
-async function functionsIn(schema: string): Promise<string[]> {
-  const { rows } = await admin.query<{ name: string }>(
-    `select oid::regprocedure::text as name from pg_proc
-     where pronamespace = $1::regnamespace and proname ~ '_[0-9a-f]{12}$' order by 1`,
-    [schema],
-  );
-  return rows.map(({ name }) => name);
-}
-
 async function migrate(schema: string): Promise<void> {
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
   onTestFinished(() => log.mockRestore());
   expect(await migrateCommand(["--storage", server.connectionString, "--schema", schema])).toBe(0);
-}
-
-async function createRole(name: string, schema: string): Promise<void> {
-  await admin.query(`create role ${name} login; grant usage on schema ${schema} to ${name};
-    grant select, insert, update, delete on all tables in schema ${schema} to ${name}`);
 }
 
 it("creates and calls the functions behind a transaction pooler, also if processes start at once", async () => {
@@ -71,38 +57,29 @@ it("creates and calls the functions behind a transaction pooler, also if process
   for (const write of logs) expect(await write()).toEqual(CALLS);
 });
 
-it("sends text as a role that may not create the functions, until migrate has created them", async () => {
+it("needs only the manual's privileges, also where new functions are not public by default", async () => {
+  await admin.query("alter default privileges revoke execute on functions from public");
   await migrate("limited");
-  const all = await functionsIn("limited");
-  expect(all).toHaveLength(10);
-  await admin.query(`drop function ${all.join(", ")}`);
-  await createRole("limited", "limited");
-  expect(await (await openLog(urlOf("limited"), { schema: "limited" }))()).toEqual(TEXTS);
-  expect(await (await openLog(urlOf("test"), { schema: "limited", autoMigrate: false }))()).toEqual(TEXTS);
-  await migrate("limited");
-  expect(await functionsIn("limited")).toEqual(all);
+  await admin.query(`alter default privileges grant execute on functions to public;
+    create role limited login; grant usage on schema limited to limited; grant select on limited.log_migrations to limited;
+    grant select, insert, update on limited.logs to limited; grant select, insert, delete on limited.log_records to limited`);
   expect(await (await openLog(urlOf("limited"), { schema: "limited", autoMigrate: false }))()).toEqual(CALLS);
 });
 
-it("sends text as a role that may not execute the functions", async () => {
-  await migrate("denied");
-  await createRole("denied", "denied");
-  await admin.query("revoke execute on all functions in schema denied from public");
-  expect(await (await openLog(urlOf("denied"), { schema: "denied" }))()).toEqual(TEXTS);
+it("migrates a schema that has the functions of 0.12.0, whose names end in a digest", async () => {
+  const database = new Database({ pool: admin, schema: "digests" }, LOG_LEDGER, 0);
+  await database.migrate({ ...LOG_LEDGER, migrations: LOG_LEDGER.migrations.slice(0, 1) });
+  const former = LOG_STATEMENTS.map((each) => ({ ...each, name: `${each.name}_0123456789ab` }));
+  await admin.query(createFunctions("digests", former));
+  expect(await (await openLog(server.connectionString, { schema: "digests" }))()).toEqual(CALLS);
 });
 
-it.for([
-  ["dropped", "drop function %", "read committed"],
-  ["revoked", "revoke execute on function % from public", "serializable"],
-] as const)("goes on without functions that are %s while it runs", async ([name, change, isolation]) => {
-  await migrate(name);
-  await createRole(name, name);
-  await admin.query(`alter role ${name} set default_transaction_isolation = '${isolation}'`);
-  const write = await openLog(urlOf(name), { schema: name });
-  expect(await write()).toEqual(CALLS);
-  await admin.query(change.replace("%", (await functionsIn(name)).join(", ")));
-  await write();
-  expect(await write()).toEqual(TEXTS);
+// The statements share constants with other code. After a release, a change needs a new function and a new migration.
+it("keeps the text of the migrations that create the functions", () => {
+  const digests = [LOG_LEDGER, BACKLOG_LEDGER].map(({ migrations }) =>
+    digestOf(migrations.find(({ name }) => name === "statements as functions")?.sql("s") ?? ""),
+  );
+  expect(digests).toEqual(["LTX4Pko19ym0XZ2J", "IcUzcBEWksjFp4SB"]);
 });
 
 it("cancels a call that was given up while it waited for a lock", async () => {
@@ -113,8 +90,8 @@ it("cancels a call that was given up while it waited for a lock", async () => {
   onTestFinished(() => blocker.release(true));
   await blocker.query("begin; lock table locked.logs");
   const waiting = async (): Promise<unknown> =>
-    (await admin.query("select from pg_stat_activity where wait_event_type = 'Lock' and query ~ 'log_read_'")).rowCount;
-  const read = LOG_LEDGER.statements?.find(({ name }) => name === "log_read") ?? "";
+    (await admin.query("select from pg_stat_activity where wait_event_type = 'Lock' and query ~ 'log_read'")).rowCount;
+  const read = functionCall("locked", "log_read", 2);
   const giveUp = new AbortController();
   const reading = database.rows(read, ["shop", 0], undefined, giveUp.signal);
   await expect.poll(waiting).toBe(1);
@@ -163,19 +140,11 @@ it("reads few rows of large tables with the plans that it has made for empty one
   expect(rows[0]?.count).toBeLessThan(100);
 });
 
-// Release 0.5.0 (d39edd44) does not say how much a root may attach to an answer.
-it.for([
-  [PREVIOUS, "older"],
-  [PREVIOUS, "newer"],
-  ["d39edd44", "older"],
-  ["d39edd44", "newer"],
-] as const)("runs large inputs beside a replica of %s while the %s one is the root", async ([release, root]) => {
-  const older = (await loadRelease(release)).startApp;
-  const [startRoot, startWorker] = root === "older" ? [older, startApp] : [startApp, older];
+it("runs large inputs on a replica that is not the root", async () => {
   const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-  const options = { name: "shop", storage: server.connectionString, schema: `${root}_${release}`, logger };
-  await using first = await startRoot(options);
-  await using second = await startWorker({
+  const options = { name: "shop", storage: server.connectionString, schema: "large_inputs", logger };
+  await using first = await startApp(options);
+  await using second = await startApp({
     ...options,
     tasks: { echo: ({ input }) => input },
     parts: { tasks: { slots: 100 } },

@@ -9,14 +9,14 @@ import { liveActors } from "../../src/actors/live/live.js";
 import { type App, type AppOptions, liveKind, startApp } from "../../src/app.js";
 import { withBacklog } from "../../src/cli/backup/backlog-file.js";
 import { dashboard } from "../../src/dashboard.js";
-import { createClient, createNode, type Grant, memoryLog, type Node } from "../../src/index.js";
+import { backupLog, createClient, createNode, type Grant, memoryLog, type Node } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { TOKEN_HEADER } from "../../src/operations/dashboard/wire.js";
+import { postgresLog } from "../../src/postgres.js";
 import { barriers, elections, replicas, schedules, stores, tasks, workstreams } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
 import { examined } from "../cli/doctor-kit.js";
 import { runCli } from "../cli/run-cli.js";
-import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
@@ -118,45 +118,25 @@ describe("the quota of unfinished tasks", () => {
     await finishAll(third);
     expect(await fillQuota(shop)).toHaveLength(ITEMS_MAX);
   });
-
-  test("is free again after 0.7.0 has ended the tasks in a rollback, also while others' tasks wait", async () => {
-    const options = newApplication();
-    await using upgraded = await startApp(options);
-    const shop = await startShop(options.name);
-    await fillQuota(shop);
-    await upgraded.stop();
-
-    const previous = await loadRelease("e67a37e7");
-    // A task that the root still has in memory is known to have ended.
-    const parts = { backlog: options.parts.backlog, services: { tasks: { endedMax: 1 } } };
-    await using rolledBack = await previous.startApp({ ...options, parts });
-    await finishAll(rolledBack);
-    for (let count = 0; count < 2 * WINDOW_SIZE; count++) await rolledBack.tasks.create({ type: "sale" });
-    await rolledBack.stop();
-
-    await using _ = await startApp(options);
-    expect(await fillQuota(shop)).toHaveLength(ITEMS_MAX);
-  });
 });
 
 describe("after a restore", () => {
   type Options = ReturnType<typeof newApplication>;
 
-  async function fillAndStop(release: string, options: Options): Promise<void> {
-    await using _ = await (await loadRelease(release)).startApp(options);
+  async function fillAndStop(options: Options): Promise<void> {
+    await using _ = await startApp(options);
     await using shop = await startShop(options.name);
     await fillQuota(shop);
   }
 
   /** Returns the backup's file. */
-  async function backUp(release: string, { name, schema }: Options): Promise<string> {
-    const api = await loadRelease(release);
+  async function backUp({ name, schema }: Options): Promise<string> {
     const folder = await mkdtemp(join(tmpdir(), "confined-"));
     onTestFinished(() => rm(folder, { recursive: true }));
     const file = join(folder, "hq.backup");
     const source = { connectionString: storage, schema };
-    await using log = api.postgresLog(source);
-    await withBacklog(source, { log: name, file }, () => api.backupLog(name, { log, file }));
+    await using log = postgresLog(source);
+    await withBacklog(source, { log: name, file }, () => backupLog(name, { log, file }));
     return file;
   }
 
@@ -172,41 +152,27 @@ describe("after a restore", () => {
     return (await fillQuota(await startShop(name))).length;
   }
 
-  test.for([
-    { release: "current", namesLog: true },
-    { release: PREVIOUS, namesLog: false },
-    { release: "b4eaf577", namesLog: false },
-    { release: "e6e273f1", namesLog: false },
-    { release: "cc7d8752", namesLog: false },
-  ])("tasks in the backlog count until they end, with a backup of $release", async ({ release, namesLog }) => {
-    const options = newApplication();
-    await fillAndStop(release, options);
-    const flags = namesLog ? ["--log", options.name] : [];
-    await using app = await restore(options, await backUp(release, options), ...flags);
-    const shop = await startShop(options.name);
-    expect(await fillQuota(shop)).toEqual([]);
-    await finishAll(app);
-    expect(await fillQuota(shop)).toHaveLength(ITEMS_MAX);
-  });
+  test.for([{ namesLog: true }, { namesLog: false }])(
+    "tasks in the backlog count until they end: %o",
+    async ({ namesLog }) => {
+      const options = newApplication();
+      await fillAndStop(options);
+      const flags = namesLog ? ["--log", options.name] : [];
+      await using app = await restore(options, await backUp(options), ...flags);
+      const shop = await startShop(options.name);
+      expect(await fillQuota(shop)).toEqual([]);
+      await finishAll(app);
+      expect(await fillQuota(shop)).toHaveLength(ITEMS_MAX);
+    },
+  );
 
   test("tasks that --partial has given up do not count", async () => {
     const options = newApplication();
-    await fillAndStop("current", options);
-    const file = await backUp("current", options);
+    await fillAndStop(options);
+    const file = await backUp(options);
     await rm(`${file}.backlog`);
     await using app = await restore(options, file, "--partial");
     expect(await freeShare(app, options)).toBe(ITEMS_MAX - WINDOW_SIZE);
-  });
-
-  test("tasks that 0.7.0 has ended before the backup do not count", async () => {
-    const options = newApplication();
-    await fillAndStop("current", options);
-    const parts = { backlog: options.parts.backlog, services: { tasks: { endedMax: 1 } } };
-    await using rolledBack = await (await loadRelease("e67a37e7")).startApp({ ...options, parts });
-    await finishAll(rolledBack);
-    await rolledBack.stop();
-    await using app = await restore(options, await backUp("current", options));
-    expect(await freeShare(app, options)).toBe(ITEMS_MAX);
   });
 });
 

@@ -166,7 +166,7 @@ it("finds the dead task that needs an operator behind one that its actor has han
   await using app = await startApp({ name: "shop", storage, schema: "handled", actors: [order], tasks, logger });
   await app.actors.of(order).create("o");
   await app.actors.of(order).until("o", "declined");
-  const { result } = await app.tasks.create({ id: "own", type: "charge", attempts: 1 });
+  const { result } = await app.tasks.create({ id: "own", type: "charge", retry: { maxAttempts: 1 } });
   await expect(result).rejects.toThrow("declined");
   await expect.poll(() => unhandledTasks(app.node, 1)).toMatchObject([{ id: "own" }]);
 });

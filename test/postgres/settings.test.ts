@@ -129,7 +129,7 @@ it("reads about as many pages for a survey among 20,000 sleeping runs as among o
   const pagesRead = async (): Promise<number> => {
     const client = await poolWith({}).connect();
     const survey = `explain (analyze, buffers, format json)
-      select idle.workflow_survey('me', '{"id":"me","types":["a"]}', 60000, ${Date.now()}, 500)`;
+      select idle.workflow_survey('me', '{"id":"me","types":["a"],"readsFormat":6}', 60000, ${Date.now()}, 500)`;
     await client.query(survey); // plans its statements
     const { Plan } = (await client.query(survey)).rows[0]["QUERY PLAN"][0] as { Plan: Record<string, number> };
     client.release();

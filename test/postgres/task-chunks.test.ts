@@ -5,12 +5,11 @@ import { emit as emitEvent, setup } from "xstate";
 import type { StreamChunk } from "../../src/actors.js";
 import type { Router } from "../../src/actors/cluster/calls/router.js";
 import { StreamFollower } from "../../src/actors/cluster/streams/stream-follower.js";
-import * as current from "../../src/app.js";
+import { actorKind, type App, fromTask, operation, startApp, task, type TaskContext } from "../../src/app.js";
 import { connectActors } from "../../src/browser.js";
 import { actorGateway, expose } from "../../src/gateway.js";
 import { testApp } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
-import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { gate } from "../tree/node/kit.js";
 
@@ -22,26 +21,21 @@ beforeAll(async () => {
   return () => postgres[Symbol.asyncDispose]();
 });
 
-type Library = Pick<typeof current, "actorKind" | "fromTask" | "task" | "operation" | "startApp">;
-type Handler = (task: current.TaskContext<null>) => unknown;
+type Handler = (task: TaskContext<null>) => unknown;
 
-function declared({ actorKind, fromTask, task, operation }: Library) {
-  const answer = task("answer", operation<null, unknown>(), { retry: { initialDelayMs: 1 } });
-  const machine = setup({ actors: { answer: fromTask(answer) } }).createMachine({
-    initial: "idle",
-    on: { end: ".done", touch: { actions: emitEvent({ type: "touched" }) } },
-    states: {
-      idle: { on: { ask: "answering" } },
-      answering: { invoke: { id: "reply", src: "answer", input: null, onDone: "done" }, on: { cancel: "idle" } },
-      done: { type: "final" },
-    },
-  });
-  return { answer, chat: actorKind("chat", machine) };
-}
+const answer = task("answer", operation<null, unknown>(), { retry: { initialDelayMs: 1 } });
+const machine = setup({ actors: { answer: fromTask(answer) } }).createMachine({
+  initial: "idle",
+  on: { end: ".done", touch: { actions: emitEvent({ type: "touched" }) } },
+  states: {
+    idle: { on: { ask: "answering" } },
+    answering: { invoke: { id: "reply", src: "answer", input: null, onDone: "done" }, on: { cancel: "idle" } },
+    done: { type: "final" },
+  },
+});
+const chat = actorKind("chat", machine);
 
-const { answer, chat } = declared(current);
-
-async function ask(app: current.App) {
+async function ask(app: App) {
   const chats = app.actors.of(chat);
   const chunks: StreamChunk[] = [];
   await chats.create("c");
@@ -56,17 +50,17 @@ async function ask(app: current.App) {
 }
 
 /** The worker hosts no actors. */
-async function apart(handler: Handler, hostLibrary: Library = current) {
+async function apart(handler: Handler) {
   const { logger, warnings } = recorder();
   const common = { name: "desk", storage: postgres.connectionString, schema: `chunks${++schemas}`, failoverMs: 60_000 };
-  const worker = await current.startApp({ ...common, logger, tasks: answer.handler(handler) });
+  const worker = await startApp({ ...common, logger, tasks: answer.handler(handler) });
   onTestFinished(() => worker[Symbol.asyncDispose]());
-  const startHost = async (library: Library) => {
-    const host = await library.startApp({ ...common, logger: "silent", actors: [declared(library).chat] });
+  const startHost = async () => {
+    const host = await startApp({ ...common, logger: "silent", actors: [chat] });
     onTestFinished(() => host[Symbol.asyncDispose]());
     return host;
   };
-  return { worker, host: await startHost(hostLibrary), startHost, warnings, ...(await ask(worker)) };
+  return { worker, host: await startHost(), startHost, warnings, ...(await ask(worker)) };
 }
 
 async function together(handler: Handler) {
@@ -136,7 +130,7 @@ test("after the actor has moved, the attempt continues its run", async () => {
   await expect.poll(() => chunks).toHaveLength(1);
   await host.stop();
   moved.open();
-  await startHost(current);
+  await startHost();
   await expect.poll(() => chunks).toHaveLength(2);
   end.open();
   expect(await all).toEqual(["0:0:before", "0:1:after"]);
@@ -167,7 +161,7 @@ test("pages see no gap after a move, also behind a hidden chunk or if they open 
   const early = openPage();
   await expect.poll(() => early).toEqual([0]);
   await host.stop();
-  await startHost(current);
+  await startHost();
   // The event shows that the gateway has reached the new host before the task does.
   await chats.send("c", { type: "touch" });
   await expect.poll(() => isTouched).toBe(true);
@@ -188,19 +182,7 @@ test("a reader skips the batch that a worker repeats at the actor's next host", 
     { run: "r", offset: 1 },
     false,
   );
-  follower.receive("next", { known: [] }, 0);
-  for (const offset of [1, 2])
-    follower.receive("next", { run: "r", offset, invocation: "reply", event: { type: "token" } }, 0);
+  follower.receive({ known: [] }, 0);
+  for (const offset of [1, 2]) follower.receive({ run: "r", offset, invocation: "reply", event: { type: "token" } }, 0);
   expect(offsets).toEqual([2]);
-});
-
-test("a host of the previous release passes the chunks on", async () => {
-  const { all } = await apart(({ emit }) => emit({ type: "token" }), await loadRelease(PREVIOUS));
-  expect(await all).toEqual(["0:0:token"]);
-});
-
-test("a host of 0.5.0 drops the chunks, and gets the result", async () => {
-  const { all, warnings } = await apart(({ emit }) => emit({ type: "token" }), await loadRelease("d39edd44"));
-  expect(await all).toEqual([]);
-  expect(warnings.filter(({ event }) => event === "task.chunksLost")).toEqual([]);
 });

@@ -98,10 +98,6 @@ const PLACES: readonly ((value: unknown) => object)[] = [
   (value) => ({ needs: { a: { min: value, max: 9 } } }),
 ];
 const COMBINATIONS = [
-  { timeoutMs: 1, runMs: 1 },
-  { retry: { maxAttempts: 1 }, attempts: 1 },
-  { retry: { initialDelayMs: 1 }, backoffMs: 1 },
-  { retry: { initialDelayMs: 1 }, attempts: 1 },
   { retry: { initialDelayMs: 2, maxDelayMs: 1 } },
   { runAt: 1, delayMs: 1 },
   { limit: { max: 1 } },
@@ -134,7 +130,7 @@ test("create_task accepts the same options as the API", async () => {
 test.each([
   ["null", "type must be a string"],
   [`'a', null, '[]'`, "options must be an object"],
-  [`'a', null, '{"prority": 1}'`, "prority must be one of the options attempts, "],
+  [`'a', null, '{"prority": 1}'`, "prority must be one of the options cost, "],
   [`'a', null, '{"debounce": {"key": "k", "delayMs": 1}}'`, "debounce must be left out"],
   [`'a', null, '{"runAt": "2027-13-01"}'`, "runAt must be a timestamp"],
   [`'a', to_jsonb(repeat('x', 70000))`, "input must be at most 65536 bytes (valueBytesMax)"],
@@ -228,12 +224,26 @@ test("a task from SQL has its type's declared options, and is dead with a warnin
     ]);
 });
 
+test("a migration replaces the stored functions of 0.12.0, which accept the option attempts", async () => {
+  await migrate("former");
+  const [{ definition } = {}] = await rows(
+    "select pg_get_functiondef('former.task_check(text, jsonb, text)'::regprocedure) as definition",
+  );
+  await rows(String(definition).replace('"retry":"retry"', '$&,"attempts":"count","backoffMs":"delay"'));
+  const create = () => rows("select former.create_task('mail', null, $1) as id", json({ attempts: 2 }));
+  const [{ id } = {}] = await create();
+  await migrate("former");
+  await expect(create()).rejects.toThrow("attempts must be one of the options");
+  await using app = await start("former", { tasks: { mail: ({ attemptsMax }) => attemptsMax } });
+  expect(await app.tasks.result(String(id))).toBe(2);
+});
+
 test("an option from SQL replaces the default that it conflicts with, also in a declaration that comes later", async () => {
   const limits = [{ key: "all", max: 5 }];
   const remind = task("remind", operation<unknown, void>(), { delayMs: 86_400_000, timeoutMs: 60_000, limits });
   const limit = { key: "own", max: 1 };
   const create = (id: string, runAt: number) =>
-    rows("select replaced.create_task('remind', null, $1)", json({ id, runAt, runMs: 30_000, limit }));
+    rows("select replaced.create_task('remind', null, $1)", json({ id, runAt, timeoutMs: 30_000, limit }));
   await using app = await start("replaced");
   await create("early", 0);
   await create("moved", Date.UTC(2150, 0));

@@ -57,7 +57,7 @@ it.each([0, 500])("does not delay a renewal at its successor by the backoff that
   void holder.start();
   await world.run(3_000);
   let isAnswered = false;
-  const renewal = { lease: "lease", told: 0, seen: [0, 0], wantedMs: 0 } as const;
+  const renewal = { lease: "lease", told: 0, seen: [0, 0], wantedMs: 0, attachedBytesMax: 0 } as const;
   void calls.untilAnswered(renew, () => renewal, new AbortController()).then(() => (isAnswered = true));
   await world.run(3_000 + laterMs);
   expect(isAnswered).toBe(false);

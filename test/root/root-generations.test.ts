@@ -86,7 +86,7 @@ test("the time between two roots does not count as silence", async () => {
   expect(await world.settle(locks(root).tryAcquire("dead"))).not.toBeNull();
 });
 
-// A root of an earlier release answers requests without resetting the logged silence.
+// In a stored log, a root of release 0.1.0 has answered requests without resetting the logged silence.
 test("silence that was logged before a term that kept no count is discarded", async () => {
   const { world, log, shop, a } = await hostedTree({ leaseMs: 10_000 });
   await world.settle(locks(a).acquire("dead"));

@@ -22,7 +22,7 @@ test("a list of 2,050 schedules takes pages that double, and has each schedule o
   expect(ask).toHaveBeenCalledTimes(6);
 });
 
-test("a client of 0.9.0 still gets pages of 50", () => {
+test("a request without a pageFactor gets a page of 50", () => {
   const host = new MachineHost(0);
   const target = { kind: "task", name: "report", wish: { id: "", type: "report" } } as const;
   const spec = { timing: TIMING, target, overlap: "allow", missed: "latest", graceMs: 60_000 } as const;

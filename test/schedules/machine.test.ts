@@ -129,7 +129,7 @@ describe("stored rows", () => {
     expect(host.deliveries).toMatchObject([{ lease: "9", work: { phase: "start", createdMs: 7 } }]);
   });
 
-  test("of format 2 open, and only a task with a fair key or limits is stored in it", () => {
+  test("of format 2 open, and every new spec is stored in it", () => {
     const host = MachineHost.from(readFileSync(new URL("format-2.json", import.meta.url), "utf8"));
     host.advance(HOUR);
     const [id = ""] = host.createdTasks;
@@ -137,7 +137,7 @@ describe("stored rows", () => {
     declare(host, "plain", {});
     declare(host, "fair", { target: { ...TASK, wish: { ...TASK.wish, fairKey: "b" } } });
     const specs = ["plain", "fair"].map((name) => host.tables.get(`${SCHEDULES}.specs`, name));
-    expect(specs).toMatchObject([{ format: 1 }, { format: 2 }]);
+    expect(specs).toMatchObject([{ format: 2 }, { format: 2 }]);
   });
 
   test("with a time zone that this root lacks show the problem, and hold up no other schedule", () => {

@@ -19,11 +19,8 @@ const PROVOKED: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   },
   "follow-node/checkout": { "node.failed": /^node failed: disk full$/ },
   "model-based-test": { "node.failed": /^node failed: drill$/ },
-  // In release 13405a03, it closes the transport without stopping its root.
-  "order-service/service": { "transport.closed": /^the transport was closed under a running node; stop nodes first$/ },
   "repository-review --processes": { "supervision.restarting": /^child \w+ restarting: SIGKILL$/ },
   singleton: { "app.rootReplaced": /^this replica has replaced the root on / },
-  supervisor: { "supervision.restarting": /^child orders restarting: exit code 1$/ },
 };
 
 const WARNING =

@@ -22,11 +22,11 @@ export const ALL = files(["test/**/*.test.ts"]);
 /** `npm run test:mutations`: each plants bugs, and shows that a checker finds them. */
 export const MUTATIONS = ALL.filter((file) => file.endsWith("/mutation-runs.test.ts"));
 
-/** Smoke runs of the benchmarks, demos, examples and installations. */
+/** Smoke runs of the benchmarks, examples and installations. */
 const END_TO_END = files([
   "test/benchmarks/smoke.test.ts",
   "test/chaos/app/hosts-run.test.ts",
-  "test/cli/{actors-demo,agreement,application,consensus-demo,demo,tasks,workflow}.test.ts",
+  "test/cli/application.test.ts",
   "test/compat/{released-programs,without-stacks}.test.ts",
   "test/examples/**/*.test.ts",
   "test/nats/app.test.ts",

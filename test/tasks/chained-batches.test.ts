@@ -1,19 +1,15 @@
 /** Under steady load, a request to a distant root does not wait for the batch before it, and keeps its order. */
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { LogTables } from "../../machines/log/log-tables.js";
 import { createStore } from "../../machines/store/store.js";
-import { isChained } from "../../machines/tasks/chained-batches.js";
 import { prepareBatch } from "../../machines/tasks/chained-batches.js";
 import { createTasks } from "../../machines/tasks/tasks.js";
-import { UsedLease } from "../../src/coordination/client/used-lease.js";
 import { HostDecisions } from "../../src/coordination/host/host-decisions.js";
 import type { Decide } from "../../src/log/decisions.js";
 import { Fleet } from "../app/fleet.js";
 
 const ONE_WAY_MS = 100;
 const NUMBERS = Array.from({ length: 60 }, (_, number) => number);
-
-afterEach(() => void vi.restoreAllMocks());
 
 /** Creates a task each 30 ms. Returns the longest wait, and the numbers in the order in which the tasks then ran. */
 async function createSteadily(faults: object, seed = 1) {
@@ -45,19 +41,6 @@ test("each creation takes one round trip", async () => {
 test.each([1, 2, 3, 4])("lost, doubled and reordered messages keep the order (seed %i)", async (seed) => {
   const { ran } = await createSteadily({ minDelayMs: 10, drop: 0.02, duplicate: 0.2, reorder: true }, seed);
   expect(ran).toEqual(NUMBERS);
-});
-
-test("a root that rejects chained batches, as 0.5.0 does, gets the requests again and no further chain", async () => {
-  const propose = Reflect.get(UsedLease.prototype, "propose");
-  let chained = 0;
-  vi.spyOn(UsedLease.prototype, "propose").mockImplementation(function (this: UsedLease, asked, options) {
-    if (!isChained(asked.request)) return propose.call(this, asked, options);
-    chained += 1;
-    return propose.call(this, { ...asked, request: { type: "batch.unknown" } }, options);
-  });
-  expect((await createSteadily({})).ran).toEqual(NUMBERS);
-  expect(chained).toBeGreaterThan(0);
-  expect(chained).toBeLessThan(10);
 });
 
 test("the log keeps the outcome of a skipped batch, but not that of a batch that only reads", () => {

@@ -62,14 +62,14 @@ test("a retry is not left to a worker that is taken for dead", async () => {
   world.kill(b);
   await world.run(DEAD_MS);
   await world.settle(tasks(a).work({ t: ({ attempt }) => (attempt === 1 ? Promise.reject(new Error("no")) : "a") }));
-  const { result } = await world.settle(tasks(shop).create({ type: "t", backoffMs: 10 }));
+  const { result } = await world.settle(tasks(shop).create({ type: "t", retry: { initialDelayMs: 10 } }));
   expect(await world.settle(result, 1_000)).toBe("a");
 });
 
 test("a timeout keeps its deadline when the root is replaced", async () => {
   const { world, shop, log, a, b } = await hostedTree();
   await world.settle(tasks(a).work({ t: forever }));
-  const { id } = await world.settle(tasks(b).create({ type: "t", runMs: 20_000 }));
+  const { id } = await world.settle(tasks(b).create({ type: "t", timeoutMs: 20_000 }));
   await world.run(15_000);
   await world.settle(shop.stop());
   await world.settle(world.node({ path: "shop", ...hosting(log) }).start());
@@ -77,14 +77,14 @@ test("a timeout keeps its deadline when the root is replaced", async () => {
   expect(await world.settle(tasks(b).explain(id))).toMatchObject({ attempts: 1, failures: [{ code: "TIMED_OUT" }] });
 });
 
-test("runMs holds although the worker's first answer is refused on its way", async () => {
+test("timeoutMs holds although the worker's first answer is refused on its way", async () => {
   const world = new World();
   let refusals = 0;
   const authorize = ({ name }: { readonly name: string }) => !name.endsWith(".propose") || refusals-- <= 0;
   const shop = world.node({ path: "shop", authorize, ...hosting(memoryLog({ clock: world.clock }), LEASE) });
   await world.settle(shop.start());
   await world.settle(tasks(world.client()).work({ t: forever }));
-  const { result } = await world.settle(tasks(shop).create({ type: "t", runMs: 1_000, attempts: 1 }));
+  const { result } = await world.settle(tasks(shop).create({ type: "t", timeoutMs: 1_000, retry: { maxAttempts: 1 } }));
   await world.run(100);
   refusals = 1;
   const warned = await collectUncaught(async () => {

@@ -254,9 +254,9 @@ test.for<readonly [object, string]>([
   [{ replace: "k" }, "replace"],
   [{ runAt: new Date(Number.NaN) }, "runAt"],
   [{ runAt: 1, delayMs: 1 }, "delayMs"],
-  [{ timeoutMs: 1, runMs: 1 }, "runMs"],
-  [{ retry: { maxAttempts: 1 }, attempts: 1 }, "attempts"],
-  [{ retry: { initialDelayMs: 1 }, backoffMs: 1 }, "backoffMs"],
+  [{ runMs: 1 }, "runMs"],
+  [{ attempts: 1 }, "attempts"],
+  [{ backoffMs: 1 }, "backoffMs"],
   [{ retry: { jitter: 2 } }, "retry.jitter"],
 ])("%j is rejected as %s", async ([options, option]) => {
   const { world, shop } = await hostedTree();

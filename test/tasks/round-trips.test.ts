@@ -116,7 +116,7 @@ test("a duplicate in the same batch does not replace a large input", async () =>
   expect(await world.settle(Promise.all([run("a"), run("b")]))).toEqual(["a", "a"]);
 });
 
-test("a client of 0.3.0, which does not ask for ends in the answer, gets a notice", () => {
+test("a client that does not ask for ends in the answer gets a notice", () => {
   const board = new TaskBoard();
   board.register("a");
   board.create("1", {}, "a");

@@ -56,7 +56,7 @@ test.for(ENGINES)(
       };
       await world.settle(tasks(node).work({ resize: handler }));
     }
-    const { id, result } = await world.settle(tasks(shop).create({ type: "resize", attempts: 2 }));
+    const { id, result } = await world.settle(tasks(shop).create({ type: "resize", retry: { maxAttempts: 2 } }));
     expect(await world.failure(result)).toMatchObject({
       code: "TASK_FAILED",
       state: "dead",

@@ -43,11 +43,13 @@ test.for(ENGINES)("$name: preferences choose the worker; costs and limits by key
 });
 
 // The worker showed no failure, and was never `failing`.
-test.for(ENGINES)("$name: attempts that exceed runMs fail, and count against their worker", async (engine) => {
+test.for(ENGINES)("$name: attempts that exceed timeoutMs fail, and count against their worker", async (engine) => {
   const { world, shop, a } = await hostedTree({ engine });
   const hang = ({ signal }: RunningTask) => new Promise((_, reject) => signal.addEventListener("abort", reject));
   await world.settle(tasks(a).work({ hang }));
-  const { result } = await world.settle(tasks(shop).create({ type: "hang", runMs: 100, backoffMs: 10 }));
+  const { result } = await world.settle(
+    tasks(shop).create({ type: "hang", timeoutMs: 100, retry: { initialDelayMs: 10 } }),
+  );
   expect(String(await world.failure(result))).toContain("attempt 3 failed: it took longer than 100 ms");
   expect(await world.settle(tasks(shop).worker("shop.a"))).toMatchObject({ failed: 3, health: "failing" });
 });
@@ -73,10 +75,12 @@ test("a task that exists says why nobody can run it, as long as it needs a worke
 });
 
 // The time ran out before the lease did, and the task was dead.
-test("a worker that dies costs no attempt, also of a task with runMs", async () => {
+test("a worker that dies costs no attempt, also of a task with timeoutMs", async () => {
   const { world, shop, a, b } = await hostedTree();
   await world.settle(tasks(a).work({ t: () => (world.kill(a), forever()) }));
-  const { id, result } = await world.settle(tasks(shop).create({ type: "t", runMs: 1_000, attempts: 1 }));
+  const { id, result } = await world.settle(
+    tasks(shop).create({ type: "t", timeoutMs: 1_000, retry: { maxAttempts: 1 } }),
+  );
   await world.settle(tasks(b).work({ t: () => "done" }));
   await world.run(2_000);
   const { explanation } = await world.settle(tasks(shop).explain(id));

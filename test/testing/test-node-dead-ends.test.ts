@@ -1,5 +1,5 @@
 /** Which states `testNode` calls dead ends, and the paths that it gives to them. */
-import { describe, expect, expectTypeOf, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { assign, createMachine } from "xstate";
 import { testNode } from "../../src/testing/index.js";
 import { tree } from "./generated-kit.js";
@@ -33,12 +33,10 @@ it.each([0, -1])("lists a state whose count changes by %d and never ends", async
   expect(deadEnds).toEqual(["working"]);
 });
 
-it("gives each dead end a path that replays into it, and keeps that out of the report's keys", async () => {
+it("gives each dead end a path that replays into it", async () => {
   const create = tree({ machine: counter(0) });
   const report = await testNode(create, { events });
-  expect(Object.keys(report)).not.toContain("deadEndPaths");
-  expectTypeOf<Omit<typeof report, "deadEndPaths" | "unknownEvents">>().toExtend<typeof report>();
-  const replay = report.deadEndPaths?.["working"] ?? "";
+  const replay = report.deadEndPaths["working"] ?? "";
   expect(replay).toContain("2. send go → working");
   const values: unknown[] = [];
   await testNode(create, { events, replay, check: (_node, { view }) => void values.push(view.value) });

@@ -1,11 +1,10 @@
 /** The report of `testNode` has no false entries, and says what it does not know. */
 import { describe, expect, it } from "vitest";
-import { type AnyStateMachine, assign, createMachine, fromCallback, fromPromise, raise, setup } from "xstate";
+import { type AnyStateMachine, assign, fromCallback, fromPromise, raise, setup } from "xstate";
 import { createNode, sendToNode } from "../../src/index.js";
 import { testNode } from "../../src/testing/index.js";
 
 const NO_GAPS = { unreached: [], untaken: [], deadEnds: [] };
-const FIELDS_OF_0_9_0 = ["paths", "states", "transitions", "unreached", "untaken", "deadEnds"];
 const ask = fromPromise(async () => {});
 const answers = { invocations: { ask: [{ output: undefined }] } };
 const samples = (...types: string[]) => ({ events: types.map((type) => ({ type })) });
@@ -148,11 +147,16 @@ it("keeps a dead end that only one context has, although further steps leave tha
   expect((await reportOf({ context: {}, initial: "a", states }, samples("lock", "go"))).deadEnds).toEqual(["b"]);
 });
 
-it("shows only the fields of 0.9.0 for a correct machine, whose context is never the same again", async () => {
+it("is not complete for a machine whose context is never the same again", async () => {
   const config = { context: { id: 0 }, on: { go: { actions: assign({ id: () => Math.random() }) } } };
   const report = await reportOf(config, samples("go"));
-  expect(Object.keys(report)).toEqual(FIELDS_OF_0_9_0);
   expect(report.isComplete).toBe(false);
+});
+
+it("has only plain fields, so a copy or its JSON has them all", async () => {
+  const report = await reportOf({ on: { go: {} } }, samples("go"));
+  const empty = { deadEndPaths: {}, unknownTargets: [], unknownEvents: [], withoutStandIn: [], isComplete: true };
+  expect(JSON.parse(JSON.stringify(report))).toMatchObject({ ...NO_GAPS, ...empty });
 });
 
 it("is complete for a machine without a context", async () => {
@@ -167,12 +171,11 @@ describe("an event for a child that never exists", () => {
 
   it("is named", async () => {
     const report = await reportOf(config, samples("go"), { children: [{ id: "valve" }] });
-    expect({ ...report }.unknownTargets).toEqual(["a.b.vlave"]);
+    expect(report.unknownTargets).toEqual(["a.b.vlave"]);
   });
 
-  it("changes no comparison of the report of a node whose children all join by themselves", async () => {
+  it("is named for a node whose children all join by themselves", async () => {
     const report = await reportOf(config, samples("go"));
-    expect(Object.keys(report)).toEqual(FIELDS_OF_0_9_0);
     expect(report.unknownTargets).toEqual(["a.b.valve", "a.b.vlave"]);
   });
 });
@@ -182,7 +185,7 @@ it("names a real promise that may have caused a gap", async () => {
     a: { invoke: { id: "read", src: fromPromise(() => new Promise(() => {})), onDone: "b" } },
     b: { type: "final" },
   };
-  expect({ ...(await reportOf({ initial: "a", states })) }).toMatchObject({
+  expect(await reportOf({ initial: "a", states })).toMatchObject({
     deadEnds: ["a"],
     withoutStandIn: ["read"],
   });
@@ -201,10 +204,9 @@ it("names the parallel regions that exceed maxStates", async () => {
 it.for<[string, object]>([
   ["a missing sample", { a: { on: { go: "b", rare: "b" } }, b: { on: { go: "a" } } }],
   ["a last state", { a: { on: { go: "b" } }, b: {} }],
-])("shows only the fields of 0.9.0 for %s beside a real callback", async ([, states]) => {
+])("names a real callback beside %s", async ([, states]) => {
   const invoke = { id: "socket", src: fromCallback(() => {}) };
   const report = await reportOf({ invoke, initial: "a", states }, samples("go"));
-  expect(Object.keys(report)).toEqual(FIELDS_OF_0_9_0);
   expect(report.withoutStandIn).toEqual(["socket"]);
 });
 
@@ -213,13 +215,7 @@ it.for<[string, object, object]>([
   ["a promise that always times out", fromPromise(() => new Promise(() => {})), { after: { 900: "b" } }],
 ])("shows %s", async ([, src, exits]) => {
   const states = { a: { invoke: { id: "open", src, onDone: "b" }, ...exits }, b: { type: "final" } };
-  expect({ ...(await reportOf({ initial: "a", states })) }.withoutStandIn).toEqual(["open"]);
-});
-
-it("shows only the fields of 0.9.0 if the children of a template are started from outside", async () => {
-  const config = { on: { go: { actions: sendToNode("guest", { type: "greet" }) } } };
-  const report = await reportOf(config, samples("go"), { supervision: { template: { machine: createMachine({}) } } });
-  expect(Object.keys(report)).toEqual(FIELDS_OF_0_9_0);
+  expect((await reportOf({ initial: "a", states })).withoutStandIn).toEqual(["open"]);
 });
 
 it("takes no further steps for a guard whose event has no sample", async () => {

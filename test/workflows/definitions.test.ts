@@ -9,11 +9,11 @@ import {
   parallel,
   postgresState,
   resultOf,
-  TRIGGER_RULES,
   type TriggerRule,
   variable,
   workflows,
 } from "../../src/workflows.js";
+import { TRIGGER_RULES } from "../../machines/workflows/trigger-rules.js";
 import { orchestrated } from "./kit.js";
 
 const after = (id: string, ...dependencies: string[]) => ({ id, dependencies });

@@ -1,6 +1,7 @@
 /** Handoffs as files really hold them, and the helpers that change a message. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { HandoffProtocol } from "../../src/workflows.js";
+import { ORDINARY_FILES, OTHER_ENCODINGS } from "../base/saved-files.js";
 
 const agents = { sourceAgentId: "a1", sourceAgentType: "parser", targetAgentId: "a2", targetAgentType: "analyzer" };
 const message = HandoffProtocol.create({ ...agents, taskDescription: "Größe prüfen,]" });
@@ -14,25 +15,19 @@ function warningsOf(read: () => unknown): string {
 }
 
 describe("deserialize", () => {
-  it.each<[string, string | Uint8Array]>([
-    ["a byte order mark and CRLF", `\uFEFF${text.replaceAll("\n", "\r\n")}\r\n`],
-    ["CR", text.replaceAll("\n", "\r")],
-    ["UTF-8 bytes with a mark", Buffer.from(`\uFEFF${text}`)],
-    ["UTF-16 LE", Buffer.from(`\uFEFF${text}`, "utf16le")],
-    ["UTF-16 BE without a mark", Buffer.from(text, "utf16le").swap16()],
-    ["trailing commas", text.replaceAll(/\n( *)\}/g, ",\n$1}")],
-  ])("reads %s", (_, input) => {
-    expect(HandoffProtocol.deserialize(input)).toEqual(message);
+  it.each(ORDINARY_FILES)("reads %s as bytes and as a string", (_, save) => {
+    expect(HandoffProtocol.deserialize(save(text))).toEqual(message);
+    expect(HandoffProtocol.deserialize(save(text).toString())).toEqual(message);
   });
 
-  it("names the cause if it cannot read the input", () => {
-    expect(() => HandoffProtocol.deserialize(Buffer.from(text, "utf16le").toString())).toThrow("UTF-16");
+  it.each(OTHER_ENCODINGS)("rejects %s", (_, save) => {
+    expect(() => HandoffProtocol.deserialize(save(text))).toThrow("message must be JSON: it is not UTF-8 text");
+  });
+
+  it("names the cause if it cannot read the input, and quotes none of it", () => {
+    expect(() => HandoffProtocol.deserialize('{"pin":hunter2}')).toThrow(/^(?!.*unter).*syntax error/);
     expect(() => HandoffProtocol.deserialize("")).toThrow("empty");
     expect(() => HandoffProtocol.deserialize(message as never)).toThrow("pass an object to validate()");
-  });
-
-  it("warns of bytes that are not UTF-8", () => {
-    expect(warningsOf(() => HandoffProtocol.deserialize(Buffer.from(text, "latin1")))).toContain("not valid UTF-8");
   });
 });
 

@@ -1,7 +1,8 @@
 /** One process never runs two executors of a step at once, and only a process that has ended counts as a crash. */
 import { describe, expect, it, vi } from "vitest";
 import type { Node } from "../../src/index.js";
-import { type Executors, serveSteps, storeState, workflows, workSteps } from "../../src/workflows.js";
+import { type Executors, serveSteps, workflows, workSteps } from "../../src/workflows.js";
+import { storeState } from "../../src/workflows/state/store-state.js";
 import { forever, type World } from "../tree/node/kit.js";
 import { hostedTree } from "../coordination/kit.js";
 import { settling } from "./kit.js";

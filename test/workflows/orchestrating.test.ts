@@ -3,15 +3,9 @@ import { expect, it, vi } from "vitest";
 import { createNode, memoryLog } from "../../src/index.js";
 import { hosting, stores } from "../../src/services.js";
 import { SimulatedWorld } from "../../src/testing/index.js";
-import {
-  type Executors,
-  parallel,
-  sequential,
-  serveSteps,
-  stepsContract,
-  storeState,
-  workflows,
-} from "../../src/workflows.js";
+import { type Executors, parallel, sequential, serveSteps, workflows } from "../../src/workflows.js";
+import { stepsContract } from "../../src/workflows/execution/agents.js";
+import { storeState } from "../../src/workflows/state/store-state.js";
 import { forever, type World } from "../tree/node/kit.js";
 import { hostedTree } from "../coordination/kit.js";
 import { orchestrated, settling, work } from "./kit.js";

@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import { memoryLog } from "../../src/index.js";
 import { hosting } from "../../src/services.js";
-import { parallel, type StepContext, storeState, workflows } from "../../src/workflows.js";
+import { parallel, type StepContext, workflows } from "../../src/workflows.js";
+import { storeState } from "../../src/workflows/state/store-state.js";
 import { forever, World } from "../tree/node/kit.js";
 
 // The second start has the version, the writer and the time of the first, and took the first one's commit for its own.

@@ -1,7 +1,7 @@
 /** The conformance suite on the tree's store, and what is the store's own. */
 import { describe, expect, it } from "vitest";
 import { stores } from "../../src/services.js";
-import { storeState } from "../../src/workflows.js";
+import { storeState } from "../../src/workflows/state/store-state.js";
 import { awaitMany, testAwaited } from "./conformance/awaited.js";
 import { testPort } from "./conformance/port.js";
 import { testRuns } from "./conformance/runs.js";

@@ -1,14 +1,15 @@
 /** Templates as users edit and save them. */
+import { inspect } from "node:util";
 import { afterEach, expect, it, vi } from "vitest";
 import { parseTemplate } from "../../src/services.js";
+import { ORDINARY_FILES, OTHER_ENCODINGS } from "../base/saved-files.js";
 
 afterEach(() => void vi.restoreAllMocks());
 
 const TEMPLATE = "coordination:\n  recovery:\n    max_retries: 5\n  protocols: [heartbeat]\n";
 
 it.each([
-  Buffer.from(`\uFEFF${TEMPLATE}`, "utf16le"),
-  TEMPLATE.replaceAll("\n", "\r"),
+  ...ORDINARY_FILES.map(([, save]) => save(TEMPLATE)),
   TEMPLATE.replace("[heartbeat]", "heartbeat,"),
   `${TEMPLATE}  isolation:\n    # workspace: shared\n`,
   `type: agent\n${TEMPLATE}`,
@@ -34,6 +35,20 @@ it.each([
   expect(warned).toHaveBeenCalledWith(expect.stringContaining(warning), "FractalTreeWarning", "TEMPLATE_WARNING");
 });
 
-it("names the encoding of UTF-16 that was read as UTF-8", async () => {
-  await expect(parseTemplate(Buffer.from(`\uFEFF${TEMPLATE}`, "utf16le").toString())).rejects.toThrow("UTF-16");
+it.each(OTHER_ENCODINGS)("rejects %s", async (_, save) => {
+  await expect(parseTemplate(save(`# café\n${TEMPLATE}`))).rejects.toMatchObject({
+    code: "INVALID_TEMPLATE",
+    message: expect.stringContaining("it is not UTF-8 text"),
+  });
+});
+
+it.each([
+  [`${TEMPLATE}token: "hunter2`, "line 5: template must be well-formed YAML, but a quote"],
+  [`${TEMPLATE}token: !hunter2`, "line 5: template must be well-formed YAML, but a value starts with an unknown tag"],
+  [`${TEMPLATE}token: *hunter2`, "an alias (*) has no anchor"],
+  ["TOKEN=hunter2", "got a single string"],
+])("rejects %j without quoting it", async (template, message) => {
+  const error = inspect(await parseTemplate(template).catch((thrown: unknown) => thrown));
+  expect(error).toContain(message);
+  expect(error).not.toContain("unter2");
 });

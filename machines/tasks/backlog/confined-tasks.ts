@@ -2,8 +2,8 @@
  * Remembers the unfinished tasks of confined children, so that their quotas also count those in the backlog. The
  * backlog's table cannot be searched by creator.
  *
- * `confined` has a row for each such task, on a root with a backlog. Release 0.7.0 ignores the table, and so leaves the
- * rows of the tasks that it ends. They would use up their child's quota for good. So `confined term` names the last term
+ * `confined` has a row for each such task, on a root with a backlog. A stored log in which release 0.7.0 has ended
+ * such tasks still has their rows. They would use up their child's quota for good. So `confined term` names the last term
  * that has kept the rows up to date, and a root that does not follow that term deletes them all. A restore has
  * a term of its own, and takes the rows over only if it restores the backlog too.
  */

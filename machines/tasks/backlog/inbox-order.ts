@@ -15,7 +15,7 @@ import { SCHEDULES } from "./window.js";
 
 const AWAITING = "backlog awaiting inbox";
 const LATEST_CALL = "backlog latest call";
-/** An older root reads no inbox for a due task, so the task's alarm rings again. */
+/** A later root without a backlog reads no inbox for a due task, so the task's alarm rings again. */
 const AWAIT_MAX_MS = 30_000;
 const AWAITING_BATCH = 1_000;
 

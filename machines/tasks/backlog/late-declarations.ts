@@ -9,7 +9,7 @@ import { type Board, weigh } from "../board.js";
 import { startTask, storedTermsOf } from "../creation.js";
 import type { TaskWish } from "../requests.js";
 import { countUnfinished } from "../reserve.js";
-import { type TaskRow, toTask, toTaskRow, usesFlowControl } from "../rows.js";
+import { type TaskRow, toTask, toTaskRow } from "../rows.js";
 import { leaveSequence } from "../sequences.js";
 import { creationMsOf } from "./inbox-order.js";
 
@@ -33,7 +33,6 @@ export function withGivenDelay(terms: NonNullable<TaskRow[1]>): TaskRow[1] {
 export function rowWithSpec(board: Board, row: TaskRow, spec: TaskWish): TaskRow {
   const task = toTask(spec.id, row);
   const fromMs = task.delayMs > 0 ? task.createdMs : creationMsOf(board, spec, task.createdMs);
-  if (usesFlowControl(spec)) board.usesFlowControl = true;
   return toTaskRow(task, storedTermsOf(board, spec, fromMs), null);
 }
 

@@ -77,7 +77,6 @@ export function spill(board: Board, sort: LaneSort, task: Task, row: TaskRow): v
   board.set(OUTBOX, task.id, [board.token(), lane.number, wakeMs, row] satisfies OutboxRow);
   if (task.idempotencyKey !== null) board.set(KEYS, task.idempotencyKey, task.id);
   board.set(STATE, "bytes", numberOf(board, "bytes") + bytesOf(row));
-  board.usesBacklog = true;
 }
 
 /** Finds a task in the outbox, or among the rows that were read for this decision (BKL1). */

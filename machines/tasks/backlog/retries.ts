@@ -1,8 +1,8 @@
 /**
  * Moves a task that waits for a retry, or was snoozed, rescheduled or redriven, to the backlog, and back.
  *
- * Its row is that of a task which is delayed until the retry, and an older root runs it as one. The term `retried` has
- * the task's history, and the terms that the row has replaced.
+ * Its row is that of a task which is delayed until the retry. The term `retried` has the task's history, and the
+ * terms that the row has replaced.
  */
 import { type Board, weigh } from "../board.js";
 import { countUnfinished } from "../reserve.js";

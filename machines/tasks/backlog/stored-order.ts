@@ -30,7 +30,7 @@ type OverflowCounts = Readonly<Record<string, number>>;
 const DELAYED = -1;
 const DELAYED_RANGE = "sequence delayed";
 const OVERFLOW = "sequence overflow";
-/** An older root ends no stall, so an alarm opens the gate for it. */
+/** A later root without a backlog ends no stall, so an alarm opens the gate for it. */
 const STALL_MAX_MS = 30_000;
 
 /** Returns null unless a row of the sequence may be due and before this position. */
@@ -78,7 +78,7 @@ export function endStalls(board: Board, lane: number, first?: Position): void {
   }
 }
 
-/** A row that an older root has stored has no position of its own, and its number serves as the serial number. */
+/** A row of release 0.1.0 has no position of its own, and its number serves as the serial number. */
 export function positionOfRow({ number, task }: StoredRow): Position | undefined {
   if (task === null || sequenceOf(task[1]) === null) return undefined;
   return task[1]?.position ?? [task[4] + (task[1]?.delayMs ?? 0), number];
@@ -99,7 +99,7 @@ export function addToLane(board: Board, lane: LaneOrder, [, terms]: TaskRow): Pa
 }
 
 /**
- * An older root's rows have no positions, and count from `sinceMs`. The new row may still be before that time, because
+ * The rows of release 0.1.0 have no positions, and count from `sinceMs`. The new row may still be before that time, because
  * it counts from its creator's call.
  */
 function firstBoundOf({ count, sinceMs }: LaneOrder, own: Position): Position {
@@ -143,7 +143,7 @@ export function firstDelayedMs(board: Board): number | null {
   return delayedRange(board)?.[0][0] ?? null;
 }
 
-/** An older root leaves the counts of the overflows that it has emptied. */
+/** A stored log still has the counts of the overflows that release 0.1.0 has emptied. */
 export function pruneOverflow(board: Board): void {
   for (const [sequence, counts] of Array.from(board.entries(OVERFLOW)))
     if (Object.keys(counts as OverflowCounts).every((number) => board.get(LANES, number) === undefined))

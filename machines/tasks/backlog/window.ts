@@ -15,7 +15,7 @@ type Terms = TaskRow[1];
 
 export type DueState = "waiting" | "limited";
 
-/** Each root counts afresh. Release 0.3.0 uses the first four of these tables differently, and ignores the others. */
+/** Each root counts afresh. In a log of release 0.3.0, the first four of these tables have another meaning. */
 const DELAYED = "window delayed";
 const TOTALS = "window";
 const LIMITED_LANES = "window lanes";

@@ -2,8 +2,7 @@
  * Lets the handler of a cancelled copy end first. If the copy ended at once, a handler that pays a moment later would
  * leave no trace.
  *
- * A copy is _stopping_ while it is still running although its claim is revoked. That needs no row of its own. A root of
- * 0.8.0 sees only the revoked claim, and ends the copy at the link's second cancellation.
+ * A copy is _stopping_ while it is still running although its claim is revoked. That needs no row of its own.
  *
  * LNK4. A stopping copy starts no other attempt. A whole result completes it, and any other end of its claim cancels it.
  */
@@ -21,7 +20,7 @@ export function isStopping(board: Board, id: string): boolean {
   return isRunningCopy(board, id) && claimOf(board, id)?.isVoid !== false;
 }
 
-/** Whether a stopping copy has nothing left to wait for, because a root of 0.8.0 has closed its claim. */
+/** Whether a stored copy is stopping with nothing left to wait for, because release 0.8.0 has closed its claim. */
 export function hasLostClaim(board: Board, id: string): boolean {
   return isRunningCopy(board, id) && claimOf(board, id) === undefined;
 }

@@ -178,13 +178,17 @@ export class KindHandle implements ActorsOf {
     extras: ExplainExtras,
     options: ActorCallOptions,
   ): Promise<ActorExplanation & ActorLocation & ForTools> {
-    return (handle as KindHandle).#explain(id, encodePayload(extras, "extras"), options);
+    return (handle as KindHandle).#explain<ActorExplanation & ForTools>(id, encodePayload(extras, "extras"), options);
   }
 
-  async #explain(id: string, data: Payload, options: ActorCallOptions): Promise<ActorExplanation & ActorLocation> {
+  async #explain<Explanation extends ActorExplanation>(
+    id: string,
+    data: Payload,
+    options: ActorCallOptions,
+  ): Promise<Explanation & ActorLocation> {
     checkCall(id, options, WAIT);
     const { router } = this.#client;
-    const explanation = await this.#read<ActorExplanation>("explain", id, data, options);
+    const explanation = await this.#read<Explanation>("explain", id, data, options);
     const shard = shardOf(id, router.shards);
     return { ...explanation, shard, host: router.ownerOf(shard) ?? "" };
   }
@@ -230,9 +234,7 @@ export class KindHandle implements ActorsOf {
   async describe(options: ActorCallOptions = {}): Promise<MachineChart> {
     known("options", record("options", options), WAIT);
     const { router } = this.#client;
-    return await withinWait(router, options, (signal) =>
-      untilAnswered(router, 0, "describe", { takesParts: true }, signal),
-    );
+    return await withinWait(router, options, (signal) => untilAnswered(router, 0, "describe", {}, signal));
   }
 
   #bulkPort(): BulkPort {

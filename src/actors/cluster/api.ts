@@ -28,7 +28,7 @@ export interface Actors {
    * Runs actors of these kinds on this node until it stops. Nodes that host a kind on the same state share its shards.
    * Resolves when the root has admitted the host, or as soon as the state is open if the node has not started yet.
    *
-   * @throws ActorError (`ACTOR_HOST_CONFLICT`), InvalidOptionError, WrongStateError if the root is too old, WaitTimeoutError
+   * @throws ActorError (`ACTOR_HOST_CONFLICT`), InvalidOptionError, WaitTimeoutError
    */
   host(kinds: readonly ActorKind[], options?: ActorHostOptions): Promise<ActorHost>;
   /** Returns the actors of a kind, wherever they are hosted. Given a name instead of a kind, they are untyped. */
@@ -180,8 +180,6 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   /**
    * Applies an event exactly once, and resolves with the actor's state after the commit. `isHandled` in the answer says
    * whether the machine took a transition for it.
-   *
-   * @throws WrongStateError if `create` is given, and the actor's host runs a release without that option
    */
   send(id: string, event: ActorEvent<Machine>, options?: ActorSendOptions<Machine>): Promise<ActorAnswer<Machine>>;
   /**
@@ -223,7 +221,7 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
    *
    * A reader reconnects by itself, gets no chunk twice, and does not keep the actor in memory.
    *
-   * @throws ActorError if the actor does not exist; WrongStateError if its host runs a release without streams
+   * @throws ActorError if the actor does not exist
    */
   stream(id: string, options?: StreamOptions): AsyncIterableIterator<StreamChunk>;
   /**

@@ -69,7 +69,7 @@ function wholeNumber(option: string, value: number): number {
 }
 
 async function fetchPage(router: Router, id: string, page: HistoryRequest, signal: AbortSignal): Promise<HistoryPage> {
-  const request: ActorRequest = { id, items: [{ key: null, data: encodePayload(page, "options") }], takesParts: true };
+  const request: ActorRequest = { id, items: [{ key: null, data: encodePayload(page, "options") }] };
   for (;;) {
     const shard = shardOf(id, router.shards);
     const [result] = await untilAnswered<readonly [ItemResult]>(router, shard, "history", request, signal);

@@ -133,7 +133,7 @@ async function gather<Result>(
   const ask = async (shards: readonly number[]): Promise<void> => {
     const [first = 0] = shards;
     const timeoutMs = Math.min(Math.max(1, Math.ceil(untilMs - router.clock.now())), QUERY_MAX_MS);
-    const input: Query = { ...query, shards, timeoutMs, takesParts: true };
+    const input: Query = { ...query, shards, timeoutMs };
     const options = { holdMs: timeoutMs, signal };
     const attempt = await attemptInParts<QueryAnswer<Result>>(router, first, operation, input, options);
     if (!("value" in attempt)) return signal.aborted ? undefined : router.backOff(first);

@@ -92,7 +92,7 @@ class HostDirectory {
     if (name === LIST_KINDS) return [...this.#kinds.keys()].toSorted().map((kind) => this.#listing(kind));
     const [, kind = "", operation] = OPERATION.exec(name) ?? [];
     if (operation === "hosts") return this.#listing(kind);
-    if (caller === null) throw new InvalidInput("a node between the host and the root is too old to name the caller");
+    if (caller === null) throw new InvalidInput("the request does not name its caller");
     if (operation === "register") {
       const registration = this.#register(kind, { ...toHostReport(input), path: caller });
       return this.#withoutKnownHosts(kind, registration, propertyOf(input, "knownDigest"));
@@ -106,7 +106,7 @@ class HostDirectory {
     return { kind, isKnown: this.#kinds.has(kind), hosts: hosts.toSorted((a, b) => (a.path < b.path ? -1 : 1)) };
   }
 
-  #register(kind: string, entry: HostEntry): Registration {
+  #register(kind: string, entry: HostEntry): Omit<Registration, "digest"> {
     const { core, work } = this.#port;
     const rejection = rejectionOf(entry, this.#listing(kind).hosts, work.requesting.serves(exits.ended.command));
     const needsRenewal = entry.boot !== core.boot && !core.isLocal(entry.boot);
@@ -120,9 +120,9 @@ class HostDirectory {
     return { ...registration, formerRoot: { path: former.path, usedMs: hasDied ? entry.leaseMs : former.silentMs } };
   }
 
-  #withoutKnownHosts(kind: string, registration: Registration, knownDigest: unknown): Registration {
+  #withoutKnownHosts(kind: string, registration: Omit<Registration, "digest">, knownDigest: unknown): Registration {
     const list = this.#kinds.get(kind);
-    if (list === undefined) return registration;
+    if (list === undefined) return { ...registration, digest: "" };
     const digest = this.#digests.get(list) ?? digestOf(JSON.stringify(registration.hosts));
     this.#digests.set(list, digest);
     return { ...registration, digest, hosts: digest === knownDigest ? [] : registration.hosts };

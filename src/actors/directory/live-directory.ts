@@ -72,7 +72,7 @@ export function answerLive(root: Root, name: string, input: unknown, caller: str
   directories.set(root.core, directory);
   root.core.noteLateness(root.pulse.latenessMs(root.core.now()));
   if (name === FIND_LIVE) return directory.find(toLiveQuestion(input));
-  if (caller === null) throw new InvalidInput("a node between the replica and the root is too old to name the caller");
+  if (caller === null) throw new InvalidInput("the request does not name its caller");
   return directory.report(caller, toLiveReport(input));
 }
 

@@ -26,7 +26,7 @@ export function usesHandlers(kind: ActorKind): boolean {
   return handoffSpecsOf(kind).length > 0 || enqueuesTasks(kind);
 }
 
-/** @throws NotHostedError; RequestRefusedError for a root that is too old; WrongStateError for a node without workflows */
+/** @throws NotHostedError; WrongStateError for a node without workflows */
 export async function checkHandoffServices(
   node: Endpoint,
   kinds: readonly ActorKind[],

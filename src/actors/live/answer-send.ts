@@ -33,7 +33,7 @@ export function answerItem(
 /** Answers the first items. The others are not applied, because the message is full, the steps are slow or the actor has ended. */
 export async function answerItems(
   actor: LiveActor,
-  { caller, items, stepsMaxMs = Infinity }: Pick<SendRequest, "caller" | "items" | "stepsMaxMs">,
+  { caller, items, stepsMaxMs }: Pick<SendRequest, "caller" | "items" | "stepsMaxMs">,
   from: Sender | null,
   roomBytes: number,
 ): Promise<readonly Result[]> {

@@ -17,8 +17,8 @@ export interface LiveAnswer<
   Machine extends AnyStateMachine = AnyStateMachine,
   Context = ContextFrom<Machine>,
 > extends LiveView<Machine, Context> {
-  /** Whether a transition took the event. A repeated key gives the first answer. Absent if the actor's replica runs 0.3.0. */
-  readonly isHandled?: boolean;
+  /** Whether a transition took the event. A repeated key gives the first answer. */
+  readonly isHandled: boolean;
 }
 
 /** Why a live actor has ended: it or its replica was stopped, it reached a final state, its id was started again, or it crashed. */

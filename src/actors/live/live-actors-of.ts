@@ -18,6 +18,7 @@ import { checkEvent, checkId, checkKey } from "../shard/checks.js";
 import type {
   ListedLiveActor,
   LiveActorsOf,
+  LiveAnswer,
   LiveCallOptions,
   LiveCount,
   LiveCountOptions,
@@ -64,7 +65,7 @@ export class LiveKindHandle implements LiveActorsOf {
     return await this.#port.start(this.#definition, id, input);
   }
 
-  send(id: string, event: unknown, options: LiveSendOptions = {}): Promise<LiveView> {
+  send(id: string, event: unknown, options: LiveSendOptions = {}): Promise<LiveAnswer> {
     return this.#send(id, event, options, undefined);
   }
 
@@ -73,11 +74,11 @@ export class LiveKindHandle implements LiveActorsOf {
     handle: object,
     { id, event, sender }: MachineMessage,
     options: LiveSendOptions = {},
-  ): Promise<LiveView> {
+  ): Promise<LiveAnswer> {
     return (handle as LiveKindHandle).#send(id, event, options, sender);
   }
 
-  async #send(id: string, event: unknown, options: LiveSendOptions, sender: string | undefined): Promise<LiveView> {
+  async #send(id: string, event: unknown, options: LiveSendOptions, sender: string | undefined): Promise<LiveAnswer> {
     const address = this.#address(id, options, SEND);
     checkKey(options.idempotencyKey);
     checkEvent(this.kind, id, event);
@@ -85,7 +86,7 @@ export class LiveKindHandle implements LiveActorsOf {
     const encoded = encodeArgument(address, "event", event, roomBytes);
     const result = await this.#call(address, encoded, options, fittingClaim(sender, roomBytes - encoded.length));
     if (result === null) throw notFound(address);
-    return viewIn(result);
+    return viewIn(result) as LiveAnswer;
   }
 
   async get(id: string, options: LiveCallOptions = {}): Promise<LiveView | null> {

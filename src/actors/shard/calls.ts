@@ -135,15 +135,12 @@ async function answerUnapplied(
   call.reject(new ActorError({ code: "ACTOR_KEY_REUSED", kind, id, reason }));
 }
 
-function explanationFor(context: ShardContext, call: Call, record: ActorRecord): ActorView & ForTools {
+function explanationFor(context: ShardContext, call: Call, record: ActorRecord): ActorView | (ActorView & ForTools) {
   const explanation = explanationOf(context.kind, record);
   const extras = call.argument as ExplainExtras | null | undefined;
-  const crash = extras?.withCrash === true ? reportOnDemand(context, record) : null;
-  return {
-    ...explanation,
-    ...(extras?.withSteps === true && { steps: stepsOf(context.kind, record) }),
-    ...(crash !== null && { crash }),
-  };
+  if (extras === null || extras === undefined) return explanation;
+  const crash = extras.withCrash === true ? reportOnDemand(context, record) : null;
+  return { ...explanation, steps: stepsOf(context.kind, record), ...(crash !== null && { crash }) };
 }
 
 function answerOf(context: ShardContext, call: Call, record: ActorRecord, change: Change): ActorView {

@@ -151,7 +151,7 @@ export class Shard {
     return this.#ask(id, "get", { event: undefined });
   }
 
-  /** With `extras`, the answer may have the fields of `ForTools`. */
+  /** With `extras`, the answer has the fields of `ForTools`. */
   async explain(id: string, extras?: ExplainExtras): Promise<ActorExplanation> {
     const explanation = await this.#ask<ActorExplanation>(id, "explain", { event: extras });
     const parkedMessages = explanation.parkedMessages + (this.#overflows.get(id)?.size ?? 0);

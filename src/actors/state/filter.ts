@@ -37,7 +37,7 @@ const FIELD_CHECKS = new Map<string, (value: unknown) => boolean>([
   ["updatedBeforeMs", Number.isFinite],
 ]);
 
-/** Whether a host can apply this filter. It must not ignore a field of a later release, and so change too many actors. */
+/** Whether a host can apply this filter. If it ignored an unknown field, it would change too many actors. */
 export function isKnownFilter(filter: unknown): filter is ActorFilter {
   if (!isObject(filter)) return false;
   return Object.entries(filter).every(([name, value]) => FIELD_CHECKS.get(name)?.(value)) && hasCondition(filter);

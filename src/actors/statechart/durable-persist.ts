@@ -128,8 +128,8 @@ function persistChild(id: string, child: AnyActorRef | undefined, timers: readon
 }
 
 /**
- * Adds the fields that the wrapper of a machine persists. Earlier releases run such a child as an invocation, for which
- * they need `serial` and `children`.
+ * Adds the fields that the wrapper of a machine persists. By its `serial`, a restore tells such a child from a machine
+ * that a deploy has replaced by other logic.
  */
 function asWrapped({ logic, ref, serial }: Member, stored: object): object {
   const own = logic.getPersistedSnapshot({ ...(ref.getSnapshot() as AnyMachineSnapshot), children: {}, context: {} });

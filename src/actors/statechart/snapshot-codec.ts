@@ -1,8 +1,8 @@
 /**
  * Converts stored snapshots to bytes and back, with the payload codec. Two kinds of value that the codec rejects are
  * common in a context, and are stored as markers: references to actors of the same tree, and errors. Fields
- * that are `undefined` are listed in a fourth element, and `Buffer`s in a fifth. Earlier releases ignore these
- * elements, and drop them when they write the snapshot.
+ * that are `undefined` are listed in a fourth element, and `Buffer`s in a fifth. The snapshots that earlier releases
+ * stored lack these elements.
  */
 import type { StateValue } from "xstate";
 import { type FieldMarks, fieldMarksOf, withBuffers } from "../../../machines/state/buffer-marks.js";

@@ -10,6 +10,7 @@ import type { LiveActors } from "../../actors/live/api.js";
 import { hostsLiveActors, liveActors } from "../../actors/live/live.js";
 import { outboxOf } from "../../actors/live/outbox.js";
 import { unlessAborted } from "../../base/async/abort.js";
+import { WaitTimeoutError } from "../../base/errors.js";
 import { codeOf, textOf, toError } from "../../base/mishaps.js";
 import { runForStart, type StartObserver } from "../../base/start-observer.js";
 import { addService } from "../../tree/node/core/services.js";
@@ -68,6 +69,8 @@ export class Replica implements App {
   readonly #life: Lifecycle;
   readonly #cutoff: OutageCutoff;
   #failure: Error | null = null;
+  /** Set if the start has met a root of an older wire version. */
+  #olderRoot: Error | null = null;
 
   constructor(options: ResolvedAppOptions, storage: AppStorage, closers: Closers) {
     this.name = options.name;
@@ -105,6 +108,8 @@ export class Replica implements App {
         isLeaderHeard: hearsRoot,
         isLastChoice: () => this.#life.isLeaving,
         suspicionOf: (id) => suspicionOf(id, deaths, succession),
+        hasOutwaitedOlder: options.address.kind === "postgres",
+        waitsForOlder: (error) => this.#waitForOlder(error),
       },
       stallMs,
       hasJoined,
@@ -154,7 +159,8 @@ export class Replica implements App {
     try {
       await this.#life.start(signal);
     } catch (error) {
-      throw this.#failure ?? error;
+      const isUnjoined = error instanceof WaitTimeoutError && this.node.state === "DISCONNECTED";
+      throw this.#failure ?? (isUnjoined ? this.#olderRoot : null) ?? error;
     }
   }
 
@@ -254,6 +260,12 @@ export class Replica implements App {
     const { isDown } = this.#storage;
     const mayPass = (error: unknown): boolean => codeOf(error) === "LEASE_LOST" || isDown?.(error) === true;
     return untilReachable(step, mayPass, this.#options, signal);
+  }
+
+  #waitForOlder(error: Error): void {
+    const { name: app, logger } = this.#options;
+    this.#olderRoot = error;
+    logger.warn({ event: "app.waiting", app }, `${app} waits: ${error.message}`);
   }
 
   #fail(err: Error): void {

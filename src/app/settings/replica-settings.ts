@@ -80,7 +80,7 @@ export class ReplicaSettings implements SettingsSource {
     this.#log = new SettingsLog(node, options);
     this.#given = givenValues(options);
     this.#declarations = givenDeclarations(options);
-    this.#applied = { revision: 0, values: this.#given, isIncomplete: false };
+    this.#applied = { revision: 0, values: this.#given, declarations: {}, isIncomplete: false };
     this.#joins = new JoinLoop({
       client: this.#client,
       clock: options.clock,

@@ -49,7 +49,7 @@ export function givenDeclarations({ tasks = {} }: ResolvedAppOptions): Declarati
 export function addedDeclarations(
   handlers: Readonly<Record<string, object>>,
   given: Declarations,
-  applied: Declarations = {},
+  applied: Declarations,
 ): Declarations {
   const all = Object.entries(handlers).map(([type, run]) => [type, published(run)] as const);
   const added = all.filter(([type, defaults]) => {

@@ -1,6 +1,6 @@
 /**
  * Finds the replicas that may have died in the table `replicas`, and stores the proofs that this machine has, so that a
- * root on another machine can use them. Replicas of 0.4.0 store no fingerprint, so their exit is never proved.
+ * root on another machine can use them.
  */
 import type { Database } from "../../base/postgres/database.js";
 import type { Suspect } from "../../tree/node/core/death-evidence.js";

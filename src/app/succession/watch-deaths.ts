@@ -10,7 +10,7 @@ import { replicaContract, type Succession } from "./succession.js";
 import { timeoutsOf } from "../options/timeouts.js";
 import { runtimeOf } from "../../tree/node/runtime-of.js";
 
-/** Served by the root. One of 0.4.0 rejects it, and looks when a host of actors is overdue. */
+/** Served by the root. */
 const suspectsContract = contract("ft-suspects", 1, { look: operation<null, void>() });
 
 const ALERTING = { timeoutMs: 500, urgent: true } as const;

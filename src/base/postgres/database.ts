@@ -14,7 +14,6 @@ import { DELAY_MAX_MS, flag } from "../option-checks.js";
 import { unwrapSetting } from "../text-input.js";
 import { AbandonedStatements } from "./abandoned-statements.js";
 import { shareState, stateOfUrl } from "./address-state.js";
-import { type CachedStatement, CachedStatements } from "./cached-statements.js";
 import { Checkout } from "./checkout.js";
 import { CLIENT_TIMEOUT_MS, clientTimeoutOf, setClientTimeout } from "./client-timeout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
@@ -26,7 +25,7 @@ import { heartbeatPoolOf } from "./kept-connection.js";
 import { type DatabaseIdentity, IDENTITY, identityOf, isSameIdentity } from "./identity.js";
 import { LOGIN_MS, loginsOf } from "./logins.js";
 import { LongRead, type LongReadLimits } from "./long-read.js";
-import { type Ledger, migrate, missingMigrations } from "./migrations.js";
+import { type Ledger, migrate, missingMigrations, rejectUnmigrated } from "./migrations.js";
 import { OptionalObjects } from "./optional-objects.js";
 import { type SchemaReports, schemaReportsOf, warnOfIncompleteSchema } from "./schema-reports.js";
 import { quotedSchema, warnOfSchemaInUrl } from "./schema-name.js";
@@ -45,7 +44,6 @@ export interface DatabaseOptions {
 }
 
 type Lane = "work" | "heartbeat";
-type Statement = string | CachedStatement;
 type Work<Result> = (session: Checkout) => Promise<Result>;
 
 /** Finds a vanished server during a statement that has no time limit. The kernel's default is two hours. */
@@ -67,7 +65,6 @@ export class Database {
   readonly #options: DatabaseOptions;
   readonly #ledger: Ledger;
   readonly #clientTimeoutMs: number;
-  readonly #cached: CachedStatements;
   readonly #optional: OptionalObjects;
   readonly #reports: SchemaReports | undefined;
   readonly #closed = new AbortController();
@@ -103,7 +100,6 @@ export class Database {
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
     this.#ledger = ledger;
     this.#clientTimeoutMs = options.pool === undefined ? Math.ceil(clientTimeoutMs) : clientTimeoutOf(options.pool);
-    this.#cached = new CachedStatements(this.schema, ledger.statements);
     this.#optional = new OptionalObjects(this.schema, ledger.optional);
     this.#reports = schemaReportsOf(options.pool);
     this.poll = workPollOf(options.pool);
@@ -176,7 +172,6 @@ export class Database {
     return this.#limited(async (session) => {
       await this.#migrate(session, ledger);
       if (ledger !== this.#ledger) return;
-      await this.#cached.create(session);
       await this.#optional.complete(session.limitedTo(DELAY_MAX_MS), { signal: this.#closed.signal });
     });
   }
@@ -191,7 +186,7 @@ export class Database {
    * after a failure without that call, the statement has certainly not run. `signal` gives the statement up (PG3).
    */
   async rows<Row>(
-    statement: Statement,
+    statement: string,
     values: unknown[] = [],
     onSend: () => void = ignore,
     signal?: AbortSignal,
@@ -199,7 +194,7 @@ export class Database {
     await this.open();
     const work = (session: Checkout): Promise<Row[]> => {
       onSend();
-      return this.#run<Row>(session, statement, values);
+      return this.#labelled<Row>(session, statement, values);
     };
     return this.#limited(work, signal);
   }
@@ -218,10 +213,10 @@ export class Database {
   }
 
   /** As `rows`, for the statement that renews a lease (PG1). */
-  async heartbeat<Row>(statement: Statement, values: unknown[], timeoutMs?: number): Promise<Row[]> {
+  async heartbeat<Row>(statement: string, values: unknown[], timeoutMs?: number): Promise<Row[]> {
     await this.open();
     const signal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
-    return this.#connected("heartbeat", (session) => this.#run<Row>(session, statement, values), signal);
+    return this.#connected("heartbeat", (session) => this.#labelled<Row>(session, statement, values), signal);
   }
 
   /** Lends a connection to `work`. After an error it is closed, which ends its transaction. */
@@ -261,12 +256,9 @@ export class Database {
 
   async #update(session: Checkout, ledger: Ledger): Promise<void> {
     const missing = await missingMigrations(session, this.schema, ledger);
-    if (missing > 0 && this.#options.autoMigrate !== true)
-      throw new StateManagerError(
-        `the schema ${this.schema} is ${missing} migrations behind`,
-        'run "fractal-tree migrate" or call migrate() of postgresState, postgresActors or postgresLog once, or leave autoMigrate on; if the tables should be there, check the names of database and schema, and that no schema-only dump was loaded',
-      );
-    if (missing > 0) await this.#migrate(session, ledger);
+    if (missing === 0) return;
+    if (this.#options.autoMigrate !== true) await rejectUnmigrated(session, this.schema, ledger, missing);
+    await this.#migrate(session, ledger);
   }
 
   async #open(): Promise<void> {
@@ -278,9 +270,6 @@ export class Database {
   }
 
   async #check(session: Checkout): Promise<void> {
-    // A database that is full or read-only rejects the functions, and still answers their statements.
-    if (this.#options.autoMigrate === true) await this.#cached.create(session).catch(ignore);
-    else await this.#cached.find(session);
     const [[level, identity]] = (await queryJson(
       session,
       `select json_build_array(current_setting('transaction_isolation'), ${IDENTITY})::text as json`,
@@ -325,18 +314,6 @@ export class Database {
   #warn(message: string): void {
     if (this.#reports === undefined) warnOfIncompleteSchema(message);
     else this.#reports.incomplete(message);
-  }
-
-  async #run<Row>(checkout: Checkout, statement: Statement, values: unknown[]): Promise<Row[]> {
-    if (typeof statement === "string") return this.#labelled(checkout, statement, values);
-    const call = this.#cached.callOf(statement);
-    try {
-      if (call !== undefined) return await this.#labelled(checkout, call, values);
-    } catch (error) {
-      if (!this.#cached.forgetIfUnusable(statement, error)) throw error;
-      if (this.#isStrict) await checkout.query("rollback");
-    }
-    return this.#labelled(checkout, statement.sql(this.schema), values);
   }
 
   #labelled<Row>(checkout: Checkout, statement: string, values: unknown[]): Promise<Row[]> {

@@ -1,12 +1,10 @@
 /**
  * Applies the migrations of one feature and records them in that feature's ledger table.
  *
- * A migration only adds, so that older processes keep working beside newer ones. One that cannot records the oldest
- * version that may still use the schema, and older processes then reject it.
+ * A migration records the oldest version that may still use the schema, and older processes then reject it.
  */
 import { StateManagerError } from "../errors.js";
 import { codeOf, textOf } from "../mishaps.js";
-import type { CachedStatement } from "./cached-statements.js";
 import { type OptionalObject, OptionalObjects } from "./optional-objects.js";
 import { type ChangeOptions, changeSchema } from "./schema-change.js";
 import { queryJson, type SqlSession } from "./session.js";
@@ -16,6 +14,8 @@ export interface Migration {
   readonly oldestReader: number;
   /** `s` is the schema, quoted. */
   readonly sql: (s: string) => string;
+  /** Runs before any missing migration. @throws SchemaInUseError if the migration must wait */
+  readonly check?: (session: SqlSession, s: string) => Promise<void>;
 }
 
 export interface Ledger {
@@ -23,8 +23,6 @@ export interface Ledger {
   readonly table: string;
   /** The version of a migration is its position, from 1. A released migration never changes. */
   readonly migrations: readonly Migration[];
-  /** The statements that run as functions. They may change in any release. */
-  readonly statements?: readonly CachedStatement[];
   /** Every index on a table of an earlier migration belongs here, because that table may be large. */
   readonly optional?: readonly OptionalObject[];
 }
@@ -62,6 +60,24 @@ export function checkOldestReader(s: string, ledger: Ledger, oldest: number): vo
   );
 }
 
+/** For a process that may not migrate. Older processes that would hold the migration up are named first. */
+export async function rejectUnmigrated(
+  session: SqlSession,
+  s: string,
+  ledger: Ledger,
+  missing: number,
+): Promise<never> {
+  for (const { check } of ledger.migrations.slice(-missing)) await check?.(session, s);
+  const step =
+    'run "fractal-tree migrate" or call migrate() of postgresState, postgresActors or postgresLog once, or leave autoMigrate on';
+  throw new StateManagerError(
+    `the schema ${s} is ${missing} migrations behind`,
+    missing < ledger.migrations.length
+      ? `take a backup with the earlier release that wrote it, and then ${step}`
+      : `${step}; if the tables should be there, check the names of database and schema, and that no schema-only dump was loaded`,
+  );
+}
+
 async function checkServer(session: SqlSession, s: string, { table }: Ledger): Promise<Server> {
   const [server] = (await queryJson<Server>(
     session,
@@ -89,6 +105,7 @@ async function applyMissing(session: SqlSession, s: string, ledger: Ledger): Pro
   const { table, migrations, optional } = ledger;
   const applied = migrations.length - (await missingMigrations(session, s, ledger));
   if (applied === migrations.length) return;
+  for (const { check } of migrations.slice(applied)) await check?.(session, s);
   const hasEmptyLedger = applied === 0 && (await checkServer(session, s, ledger)).hasLedger;
   if (applied === 0) await createLedger(session, s, table);
   for (const [index, { name, oldestReader, sql }] of migrations.entries()) {

@@ -16,9 +16,12 @@ export interface ChangeOptions {
   readonly timeoutMs?: number;
   /** Ends the attempts. */
   readonly signal?: AbortSignal;
-  /** Called after each attempt that a lasting transaction has blocked. */
+  /** Called after each attempt that a lasting transaction or a running process has blocked. */
   readonly onBlocked?: (error: StateManagerError) => void;
 }
+
+/** A change throws it to be rolled back and tried again, like one that a lock has blocked. */
+export class SchemaInUseError extends StateManagerError {}
 
 interface LockHolder {
   readonly transaction: string;
@@ -80,14 +83,15 @@ export async function changeSchema(
       await session.query("commit");
       return;
     } catch (cause) {
-      if (!isLockTimeout(cause) && codeOf(cause) !== DEADLOCK) throw cause;
+      const isInUse = cause instanceof SchemaInUseError;
+      if (!isInUse && !isLockTimeout(cause) && codeOf(cause) !== DEADLOCK) throw cause;
       await session.query("rollback");
       const earlier = new Set(holders.map((each) => each.transaction));
       // A role may lack the privilege to read the locks.
       holders = await queryJson<LockHolder>(session, HOLDERS, [s, statement, lockNameOf(s)]).catch(() => []);
       const lasting = holders.filter((each) => earlier.has(each.transaction));
-      const error = blockedError(s, lasting.length > 0 ? lasting : holders, cause);
-      if (lasting.length > 0) onBlocked?.(error);
+      const error = isInUse ? cause : blockedError(s, lasting.length > 0 ? lasting : holders, cause);
+      if (isInUse || lasting.length > 0) onBlocked?.(error);
       if (realClock.now() >= untilMs) throw error;
       await sleep(realClock, exponentialDelayMs(PAUSE_MIN_MS, PAUSE_MAX_MS, failures), signal);
       if (signal?.aborted === true) throw error;

@@ -1,7 +1,7 @@
 /**
  * The tasks that are outside a log, in files beside its backup. `FILE.backlog` has the backlog and the inbox.
  * `FILE.tasks` has the records of ended tasks, if there are any; a root writes those of unfinished tasks again.
- * `FILE.checkpoints` has the checkpoints, if there are any. Release 0.5.0 would take them for damage in another file.
+ * `FILE.checkpoints` has the checkpoints, if there are any.
  */
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";

@@ -86,7 +86,7 @@ export async function checkTables(session: SqlSession, schema: string): Promise<
   if (outdated.length === 0)
     return [judged("tables", `up to date in ${schema}: ${current.join(", ")}`), await checkPrivileges(session, schema)];
   const found = `missing or out of date in ${schema}: ${outdated.join(", ")}`;
-  const cure = 'run "fractal-tree migrate", or check --schema, and that this command has the release of the replicas';
+  const cure = 'check --schema, and that this command has the release of the replicas; then run "fractal-tree migrate"';
   return [{ check: "tables", status: "fail", found, cure }];
 }
 

@@ -6,7 +6,7 @@ import type { NatsOptions } from "../../tree/transport/connect-nats.js";
 import { clientPermissions, type NatsPermissions } from "../../tree/transport/nats-permissions.js";
 import { addressesOf } from "../../tree/transport/server-list.js";
 import { postgresState, type PostgresStateOptions } from "../../workflows/state/postgres-state.js";
-import { silentRootAdvice, withSession } from "../storage.js";
+import { refusalAdvice, silentRootAdvice, withSession } from "../storage.js";
 import { checkWritable, hasLog } from "./database.js";
 import type { Finding } from "./finding.js";
 import { type Line, openLine, openLineTo } from "./line.js";
@@ -164,6 +164,7 @@ export async function attempt(
   } catch (error) {
     const found = textOf(error);
     const isSsl = check === "postgres" && /\b(?:SSL|TLS)\b/.test(found);
-    return [{ check, status: "fail", found, ...present({ cure: cure ?? (isSsl ? SSL_CURE : CURES[check]) }) }];
+    const usual = cure ?? (isSsl ? SSL_CURE : CURES[check]);
+    return [{ check, status: "fail", found, ...present({ cure: refusalAdvice(error) ?? usual }) }];
   }
 }

@@ -44,13 +44,13 @@ async function checkPool(check: RoutesCheck, { path }: NodeDetail, details: read
     .catch(() => null);
   if (status?.direct !== true) return [];
   const { members } = status;
-  const old = members.filter(({ direct, state }) => direct === false && state !== "starting").map(({ id }) => id);
-  const found = `${path} is a direct pool; ${members.length - old.length} of ${members.length} members take direct calls`;
-  const cure = `calls for members of an older release go through the tree: update ${old.slice(0, NAMED_MAX).join(", ")}`;
+  const plain = members.filter(({ direct, state }) => direct === false && state !== "starting").map(({ id }) => id);
+  const found = `${path} is a direct pool; ${members.length - plain.length} of ${members.length} members take direct calls`;
+  const cure = `calls for plain children go through the tree: ${plain.slice(0, NAMED_MAX).join(", ")}; see docs/reference/other-languages.md`;
   const served = details.filter((each) => members.some((member) => member.path === each.path));
   const operation = served.flatMap(({ operations }) => operations).find(({ command }) => !isReservedName(command));
   return [
-    judged("routes", found, [old.length > 0, "warn", cure]),
+    judged("routes", found, [plain.length > 0, "warn", cure]),
     ...(operation === undefined ? [] : await checkTicket(check, path, operation.command)),
     ...(await checkSubjects(check, path)),
   ];
@@ -63,7 +63,7 @@ async function checkTicket({ client, timeoutMs }: RoutesCheck, pool: string, nam
     return [];
   } catch (error) {
     const reason = propertyOf(error, "handlerCode");
-    if (reason === "oldRelease" || reason === "authorizeNotCached") {
+    if (reason === "authorizeNotCached") {
       const cure = textOf(error).replace(`${TICKET_REQUEST} at ${pool}: `, "");
       return [{ check: "routes", status: "warn", found: `calls of clients to ${pool} go through the tree`, cure }];
     }

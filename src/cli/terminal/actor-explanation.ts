@@ -93,7 +93,10 @@ async function readHandledFailure(here: Visit, { kind, id, createdAtMs, failedAt
     if (failure === null)
       return { failure, lines: [`${handled}. No task or run of it is among the latest failures that are kept.`] };
     const work = `${nounOf(failure.type)} ${failure.name} (${failure.id})`;
-    return { failure, lines: [`${handled}, of the ${work}: ${withCommands(failure.explanation, failure.id)}`] };
+    return {
+      failure,
+      lines: [`${handled}, of the ${work}: ${withCommands(failure.explanation, failure.id, failure.remedy)}`],
+    };
   } catch (error) {
     here.within.signal.throwIfAborted();
     return { failure: null, lines: [`${handled}. Its cause cannot be read: ${textOf(error)}`] };

@@ -1,5 +1,6 @@
 /** The model of `top`: keys go in, frames come out. It knows no terminal. */
 import { textOf } from "../../base/mishaps.js";
+import { parseJsonText } from "../../base/text-input.js";
 import { formatCount } from "../format.js";
 import { type Action, type Page, Place } from "./page.js";
 import type { Line, Size } from "./screen.js";
@@ -194,7 +195,7 @@ export class Top {
     this.#draft = key === "escape" ? null : { action, text: edited(text, key) };
     if (key !== "return") return;
     try {
-      this.#asked = { action, input: text === "" ? undefined : JSON.parse(text) };
+      this.#asked = { action, input: text === "" ? undefined : parseJsonText(text) };
       this.#draft = null;
     } catch (error) {
       this.#tell(`the input must be JSON: ${textOf(error)}`, "bad");

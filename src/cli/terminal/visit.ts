@@ -17,6 +17,7 @@ import {
   applicationName,
   hasNatsAddress,
   openNotifications,
+  refusalAdvice,
   rewordSilence,
   silentRootAdvice,
   STORAGE_HELP,
@@ -131,11 +132,9 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
       path === undefined ? "give it by --root or FRACTAL_TREE_ROOT" : "begin the path with it, as in shop.orders";
     // On NATS, the client's advice about permissions applies.
     if (root === application?.root && !application.isOnNats) rewordSilence(error, timeoutMs);
+    const known = refusalAdvice(error) ?? (root === application?.root ? application.advice : undefined);
     if (error instanceof WaitTimeoutError)
-      error.message +=
-        root === application?.root
-          ? `; ${application.advice}`
-          : `. If the root has another name than ${root}, ${advice}`;
+      error.message += known === undefined ? `. If the root has another name than ${root}, ${advice}` : `; ${known}`;
     throw error;
   });
   let opened: Promise<Workflows> | undefined;

@@ -3,7 +3,7 @@
  *
  * The size of an answer is unknown in advance. A read therefore reserves an estimate and tells the host, which returns
  * only the size of a larger answer; the read then reserves that size and asks again. An answer that exceeds a message
- * is fetched in parts. A host of an earlier release ignores both and answers in one message.
+ * is fetched in parts.
  */
 import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { codeOf } from "../../base/mishaps.js";

@@ -2,7 +2,7 @@
 import { callable, known, positiveInteger } from "../../base/option-checks.js";
 import { LinkedMap } from "../../base/linked-map.js";
 
-/** The header that names the token: `{ [TOKEN_HEADER]: String(held.token) }`. */
+/** The header in which a caller sends its fencing token. */
 export const TOKEN_HEADER = "fencing-token";
 
 /** What is needed of a request: node:http, Express and Fastify's raw ones fit. */

@@ -1,6 +1,6 @@
 /** The statements on one log's rows. Each is one round trip and one transaction. */
 import { BinaryArray } from "../../base/postgres/binary-array.js";
-import type { CachedStatement } from "../../base/postgres/cached-statements.js";
+import { type CachedStatement, callOf } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 
 /** The latest record that a reader has got. */
@@ -75,6 +75,7 @@ const READ: CachedStatement = {
     where bytes_before < ${PAGE_BYTES}`,
 };
 
+/** A migration has this list, and the text of each statement with the constants in it. */
 export const LOG_STATEMENTS: readonly CachedStatement[] = [APPEND, READ];
 
 export class LogTable {
@@ -90,7 +91,11 @@ export class LogTable {
   async append(records: readonly Uint8Array[], stamp: string): Promise<Position> {
     const array = new BinaryArray("bytea");
     for (const record of records) array.bytea(record);
-    const [before] = await this.#run<Position>(APPEND, [records.length, stamp, array.take()]);
+    const [before] = await this.#run<Position>(callOf(this.#database.schema, APPEND), [
+      records.length,
+      stamp,
+      array.take(),
+    ]);
     return before as Position;
   }
 
@@ -102,7 +107,7 @@ export class LogTable {
 
   /** Reads the records after a sequence, up to a bound in bytes. */
   async read(after: number): Promise<Page> {
-    const rows = await this.#run<Head | StoredRecord>(READ, [after]);
+    const rows = await this.#run<Head | StoredRecord>(callOf(this.#database.schema, READ), [after]);
     const records = rows.filter(isRecord).toSorted(([one], [other]) => one - other);
     return { ...(rows.find((row) => !isRecord(row)) as Head), records };
   }
@@ -138,7 +143,7 @@ export class LogTable {
     return hasMore === true;
   }
 
-  #run<Row>(statement: string | CachedStatement, values: readonly unknown[]): Promise<Row[]> {
+  #run<Row>(statement: string, values: readonly unknown[]): Promise<Row[]> {
     return this.#database.heartbeat(statement, [this.#name, ...values]);
   }
 }

@@ -1,4 +1,5 @@
 /** The tables of logs in PostgreSQL. */
+import { createFunctions } from "../../base/postgres/cached-statements.js";
 import type { Ledger } from "../../base/postgres/migrations.js";
 import { LOG_STATEMENTS } from "./log-table.js";
 
@@ -10,7 +11,6 @@ import { LOG_STATEMENTS } from "./log-table.js";
  */
 export const LOG_LEDGER: Ledger = {
   table: "log_migrations",
-  statements: LOG_STATEMENTS,
   migrations: [
     {
       name: "logs",
@@ -32,5 +32,6 @@ export const LOG_LEDGER: Ledger = {
         );
         alter table ${s}.log_records alter record set storage external;`,
     },
+    { name: "statements as functions", oldestReader: 1, sql: (s) => createFunctions(s, LOG_STATEMENTS) },
   ],
 };

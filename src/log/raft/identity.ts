@@ -23,16 +23,10 @@ export const IDENTITY = objectOf<Identity>({
   disks: listOf(objectOf<KnownDisk>({ member: NAME, disk: COUNT })),
 });
 
-/**
- * Marks a cluster's id in the list of founders. No member's name can begin with it, so a release that knows no ids sees other
- * founders than its own, and rejects both the folder and its frames.
- */
+/** Marks a cluster's id in the stored list of founders. No member's name can begin with it. */
 const CLUSTER_MARK = "#";
 
-/**
- * Marks a number that is kept in the list of disks. A release that knows no histories stores and passes on such entries like
- * those of members, so it can still open and join a restored log that has no cluster id.
- */
+/** Marks a number that is kept in the stored list of disks. */
 const NUMBER_MARK = "#";
 const HISTORY_FIELDS = ["id", "term", "lastWriteMs", "createdMs"] as const;
 const SUPERSEDED = `${NUMBER_MARK}superseded`;

@@ -12,6 +12,7 @@ import type { Body, Message } from "../../../machines/raft/messages.js";
 import type { RaftMemberError } from "../../base/errors.js";
 import { tryRead } from "../record-codec.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
+import { UPGRADE_STEP } from "../../base/upgrade-step.js";
 import { Reader } from "../../tree/protocol/reader.js";
 import { raftSubject, senderId } from "../../tree/protocol/subjects.js";
 import { Writer } from "../../tree/protocol/writer.js";
@@ -58,6 +59,7 @@ const KINDS = ["messages", "ping", "pong", "removed", "probe", "alive"] as const
 type Kind = (typeof KINDS)[number];
 
 interface Frame {
+  readonly format: number;
   readonly kind: Kind;
   readonly isEstablished: boolean;
   /** The sender's identity. */
@@ -67,7 +69,8 @@ interface Frame {
   readonly messages: readonly { readonly group: string; readonly term: number; readonly body: Body }[];
 }
 
-const FORMAT = 1;
+/** Rises with the wire version, so that members of releases that cannot run side by side form no majority. */
+const FORMAT = 2;
 const KIND = wordOf(KINDS);
 /** Complaints that are remembered, so that each is made once. */
 const COMPLAINTS_MAX = 64;
@@ -179,6 +182,10 @@ export class Links {
     const frame = tryRead(reader, bytes, readFrame);
     if (frame === null || (from === options.member && frame.nonce === null))
       return this.#complain(`cannot read what ${from} sends; is it of a newer version?`);
+    if (frame.format !== FORMAT)
+      return this.#complain(
+        `rejects ${from}, whose frames have version ${frame.format}, not ${FORMAT}; ${UPGRADE_STEP}`,
+      );
     const isKnown = this.#cards.get(from)?.equals(frame.card) === true;
     const other = isKnown ? null : tryRead(reader, frame.card, () => IDENTITY.read(reader));
     if (other?.member === from && historyOf(other)?.id !== historyOf(this.#identity)?.id)
@@ -221,9 +228,7 @@ export class Links {
   }
 
   #join(from: string, frame: Frame, history: History): void {
-    // Releases without cluster ids answer no probe. They ping a member that they add, after a majority has answered them.
-    const isInvited = frame.kind === "ping" && clusterOf(this.#identity) === null;
-    if (!isInvited && !this.#isAlive(frame)) return this.#probe(from);
+    if (!this.#isAlive(frame)) return this.#probe(from);
     // The disks that it has met so far were not of this history.
     const disks = this.#identity.disks.filter(({ member }) => member === this.#identity.member);
     this.#cards.clear();
@@ -322,11 +327,11 @@ function bytesOf(nonce: number): Uint8Array {
   return writer.take().slice();
 }
 
-function readFrame(): Frame | null {
-  if (reader.uint() !== FORMAT) return null;
+function readFrame(): Frame {
+  const format = reader.uint();
   const [kind, isEstablished, card] = [KIND.read(reader), FLAG.read(reader), reader.bin()];
   const nonce = kind === "probe" || kind === "alive" ? reader.uint() : null;
   const messages: Frame["messages"][number][] = [];
   while (!reader.isAtEnd) messages.push({ group: NAME.read(reader), term: reader.uint(), body: BODY.read(reader) });
-  return { kind, isEstablished, card, nonce, messages };
+  return { format, kind, isEstablished, card, nonce, messages };
 }

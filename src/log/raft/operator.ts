@@ -46,8 +46,7 @@ interface Address {
 type Question =
   | { readonly type: "status" }
   | (Address & { readonly type: "order"; readonly order: Order })
-  /** It has no `to`, so members of earlier releases ignore it. */
-  | { readonly type: "backup"; readonly of: Address; readonly request: BackupRequest };
+  | (Address & { readonly type: "backup"; readonly request: BackupRequest });
 
 interface Answer {
   readonly status?: RaftStatus;
@@ -131,13 +130,13 @@ export async function askForBackup(
   { member, cluster, history }: RaftStatus,
   { request, signal }: { readonly request: BackupRequest; readonly signal: AbortSignal },
 ): Promise<BackupChunk | null> {
-  const question = { type: "backup", of: { to: member, cluster, history }, request } as const;
+  const question = { type: "backup", to: member, cluster, history, request } as const;
   for (let attempt = 0; attempt < BACKUP_ATTEMPTS; attempt++) {
     const [answer] = await ask(transport, question, { signal, timeoutMs: BACKUP_ANSWER_MS, isEnough: () => true });
     if (answer?.refusal !== undefined) throw new RequestRefusedError(answer.refusal);
     if (answer !== undefined) return answer.chunk ?? null;
   }
-  const why = "it has stopped, or runs a release without backups; back up its folder instead";
+  const why = "it has stopped; back up its folder instead";
   throw new WaitTimeoutError(`an answer of Raft member ${member}`, BACKUP_ATTEMPTS * BACKUP_ANSWER_MS, why);
 }
 
@@ -211,7 +210,7 @@ export function answerOperators(transport: Transport, operated: Operated): Subsc
     const question = fromJson(bytes) as Question;
     const send = (reply: Uint8Array): void => transport.publish(raftAnswerSubject(transport, id), reply);
     if (question.type === "status") send(fitted(await operated.status(), transport.maxPayloadBytes));
-    else if (!isFor(operated, question.type === "backup" ? question.of : question)) return;
+    else if (!isFor(operated, question)) return;
     else send(toJson(await outcomeOf(operated, question)));
   };
   const subject = raftOrderSubject(transport, "*");

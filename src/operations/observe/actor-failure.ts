@@ -2,6 +2,7 @@
  * Finds the task or run whose failure an actor has handled. The actor keeps no id of it, so this looks for the actor
  * among the latest failures.
  */
+import type { Remedy } from "../../../machines/state/remedies.js";
 import type { TaskSummary } from "../../../machines/tasks/descriptions.js";
 import { tasks } from "../../tasks/tasks.js";
 import { param } from "./params.js";
@@ -20,6 +21,8 @@ export interface HandledFailure {
   readonly state: TaskSummary["state"] | "failed";
   readonly atMs: number;
   readonly explanation: string;
+  /** The run that the advice in `explanation` is about, which may be another one. */
+  readonly remedy?: Remedy;
 }
 
 interface Wanted {
@@ -64,7 +67,7 @@ async function failedRun({ runs }: Source, wanted: Wanted) {
   const latest = await flows.list({ ...query, endedBeforeMs: wanted.untilMs + SKEW_MS });
   const run = latest.find((each) => isHandled(each, each.endedMs ?? 0, wanted));
   if (run === undefined) return null;
-  const { explanation } = await flows.explain(run.id);
+  const { explanation, remedy } = await flows.explain(run.id);
   return {
     type: "workflow",
     id: run.id,
@@ -72,6 +75,7 @@ async function failedRun({ runs }: Source, wanted: Wanted) {
     state: "failed",
     atMs: run.endedMs ?? 0,
     explanation,
+    ...(remedy && { remedy }),
   } as const;
 }
 

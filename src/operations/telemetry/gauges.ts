@@ -19,7 +19,7 @@ export type Reading = readonly [metric: MetricName, value: number, ...labels: st
 /** Well below the 10 s after which Prometheus gives up a scrape, milliseconds. */
 const HOST_TIMEOUT_MS = 3_000;
 const HOST_DOWN: readonly Reading[] = [["host.up", 0]];
-const ALL_LIVE_ACTORS: CountQuestion = { type: "count", kind: null, states: [], tags: [] };
+const ALL_LIVE_ACTORS: CountQuestion = { type: "count", kind: null, states: [], tags: [], marksCrashes: false };
 
 /** Hosts that owe an answer. They are not asked again: questions would pile up during an outage. */
 const asked = new WeakMap<Node, Promise<readonly Reading[]>>();

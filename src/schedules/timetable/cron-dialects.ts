@@ -10,7 +10,7 @@ const DAY_NAMES = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT", "SUN"];
 const DAY_NUMBER = /(?<![#/\d])[0-7](?!\d)/g;
 const STEP_START = /(?<=^|[,+])(?:\d+|[a-z]{3})(?=\/)/gi;
 
-/** Rewrites a step without an end, such as `0/15`, as `0-59/15`, which every release can read. */
+/** Rewrites a step without an end, such as `0/15`, as `0-59/15`, the form in which it is stored. */
 export function withStepRanges(cron: string): string {
   const fields = cron.split(" ");
   if (fields.length < 5 || fields.length > FIELD_MAXIMA.length) return cron;

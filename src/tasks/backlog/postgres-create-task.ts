@@ -26,13 +26,18 @@ export const CREATE_TASK: OptionalObject = {
   kind: "function",
   name: "create_task",
   state: (s) => `case num_nonnulls(${SIGNATURES.map((each) => `to_regprocedure('${s}.${each}')`).join()})
-    when ${SIGNATURES.length} then 'present'
+    when ${SIGNATURES.length} then case when ${hasFormerOptions(s)} then 'missing' else 'present' end
     when 0 then coalesce(
       (select 'taken' from pg_proc where proname in (${NAMES}) and pronamespace = to_regnamespace('${s}') limit 1), 'missing')
     else 'taken' end`,
   sql: (s) => `${optionChecks(s)} ${inputCheck(s)} ${conflictCheck(s)} ${createTask(s)}
     grant execute on function ${SIGNATURES.map((each) => `${s}.${each}`).join()} to public;`,
 };
+
+/** The stored functions of releases up to 0.12.0 accept three options that no longer exist. */
+function hasFormerOptions(s: string): string {
+  return `(select strpos(prosrc, 'backoffMs') > 0 from pg_proc where oid = to_regprocedure('${s}.task_check(text, jsonb, text)'))`;
+}
 
 /**
  * `task_insert` returns null once it has inserted the row, or else the limit that the input exceeds. It raises no error
@@ -65,7 +70,7 @@ export function inboxInsert(s: string): string {
 /** Rejects what a payload cannot hold, and a large number whose digits JavaScript would change. */
 function inputCheck(s: string): string {
   return `
-    create function ${s}.task_check_input(input jsonb) returns void language plpgsql strict set extra_float_digits = 1 as $body$
+    create or replace function ${s}.task_check_input(input jsonb) returns void language plpgsql strict set extra_float_digits = 1 as $body$
     begin
       perform ${s}.task_require(
         not jsonb_path_exists(input, 'strict $.**{127} ? (@.type() == "object" || @.type() == "array")'),
@@ -80,16 +85,10 @@ function inputCheck(s: string): string {
 }
 
 function conflictCheck(s: string): string {
-  const notBoth = (option: string, other: string): string => {
-    return `perform ${s}.task_require(not (${isGiven(option)} and ${isGiven(other)}), '${other}', 'left out when ${option} is given');`;
-  };
   return `
-    create function ${s}.task_check_conflicts(type text, options jsonb) returns void language plpgsql as $body$
+    create or replace function ${s}.task_check_conflicts(type text, options jsonb) returns void language plpgsql as $body$
     begin
-      ${notBoth("timeoutMs", "runMs")}
-      ${notBoth("retry.maxAttempts", "attempts")}
-      ${notBoth("retry.initialDelayMs", "backoffMs")}
-      ${notBoth("runAt", "delayMs")}
+      perform ${s}.task_require(not options ?& '{runAt,delayMs}', 'delayMs', 'left out when runAt is given');
       perform ${s}.task_require(coalesce(options #> '{retry,maxDelayMs}' >= options #> '{retry,initialDelayMs}', true),
         'retry.maxDelayMs', '>= retry.initialDelayMs');
       if not options ? 'limits' then return; end if;
@@ -102,7 +101,7 @@ function conflictCheck(s: string): string {
 /** `runAt` is stored in milliseconds, because a time without a zone means that of the caller's session. */
 function createTask(s: string): string {
   return `
-    create function ${s}.create_task(type text, input jsonb default null, options jsonb default '{}') returns text
+    create or replace function ${s}.create_task(type text, input jsonb default null, options jsonb default '{}') returns text
     language plpgsql as $body$
     declare
       id text;
@@ -131,8 +130,4 @@ function createTask(s: string): string {
         format('at most %s bytes (valueBytesMax), but is too large: store it in a table, and pass a reference', bytes_max));
       return id;
     end $body$;`;
-}
-
-function isGiven(path: string): string {
-  return `options #> '{${path.replace(".", ",")}}' is not null`;
 }

@@ -53,7 +53,7 @@ export class PostgresInbox implements BacklogInbox {
     return transactionId;
   }
 
-  /** For a schema of release 0.2.0, or a role that may execute no function: the root checks the size. Returns the transaction's id. */
+  /** For a role that may execute no function: the root checks the size. Returns the transaction's id. */
   async #insert(joined: JoinedTransaction, columns: Columns): Promise<string> {
     const [transactionId] = await joined.write<string>(
       (isOpen) => `insert into ${this.#database.schema}.task_inbox (id, key, task)

@@ -1,6 +1,6 @@
 /**
- * The SQL function `task_check`, which applies the rules of `task-options.ts` to the options of `create_task`. It is
- * part of a migration, so it shares no constant with that file; a test compares the two.
+ * The SQL function `task_check`, which applies the rules of `task-options.ts` to the options of `create_task`. A test
+ * compares the two. After a change here, `CREATE_TASK` must tell the stored function from the new one.
  *
  * `task_check(option, value, kind)` raises an error unless the value is of that kind. No error repeats a value.
  */
@@ -26,9 +26,6 @@ const OBJECTS = {
     waitMs: "duration",
     timeoutMs: "duration",
     retry: "retry",
-    runMs: "duration",
-    attempts: "count",
-    backoffMs: "delay",
     ifUnrunnable: "choice",
   },
   limit: { key: "key!", max: "count!" },
@@ -90,14 +87,14 @@ export function optionChecks(s: string): string {
     ([kind, [condition, rule]]) => `when '${kind}' then perform ${s}.task_require((${condition}), option, '${rule}');`,
   );
   return `
-    create function ${s}.task_require(holds boolean, option text, rule text) returns void language plpgsql as $body$
+    create or replace function ${s}.task_require(holds boolean, option text, rule text) returns void language plpgsql as $body$
     begin
       if holds then return; end if;
       raise invalid_parameter_value using message = format('create_task: %s must be %s', option, rule);
     end $body$;
 
     -- Counts as JavaScript does, where a character of four bytes is two.
-    create function ${s}.task_length(string text) returns integer language plpgsql strict as $body$
+    create or replace function ${s}.task_length(string text) returns integer language plpgsql strict as $body$
     declare
       bytes bytea := convert_to(string, 'UTF8');
       characters integer := length(bytes, 'UTF8');
@@ -106,7 +103,7 @@ export function optionChecks(s: string): string {
       return characters + (select count(*) from generate_series(0, length(bytes) - 1) place where get_byte(bytes, place) >= 240);
     end $body$;
 
-    create function ${s}.task_check(option text, value jsonb, kind text) returns void language plpgsql as $body$
+    create or replace function ${s}.task_check(option text, value jsonb, kind text) returns void language plpgsql as $body$
     declare
       json_type text := jsonb_typeof(value);
       number numeric := case when json_type = 'number' then value::numeric end;

@@ -1,6 +1,6 @@
 /** The root's reads of single records, and of their counts. */
 import type { EndedCount, EndedRecord } from "../../../machines/tasks/backlog/contract.js";
-import type { CachedStatement } from "../../base/postgres/cached-statements.js";
+import { type CachedStatement, callOf } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 import { decodeEnded } from "./record-codec.js";
 
@@ -41,7 +41,7 @@ export function endedRecordOf({ id, task, outcome }: SelectedRecord): EndedRecor
 }
 
 export async function countEnded(database: Database): Promise<readonly EndedCount[]> {
-  const counts = await database.rows<EndedCount>(READ_COUNTS);
+  const counts = await database.rows<EndedCount>(callOf(database.schema, READ_COUNTS));
   return counts.map((each) => ({ ...each, type: textOf(each.type) }));
 }
 

@@ -1,5 +1,7 @@
 /** The tables of the task backlog in PostgreSQL. */
+import { createFunctions } from "../../base/postgres/cached-statements.js";
 import type { Ledger } from "../../base/postgres/migrations.js";
+import { WIRE_MARK } from "../../base/postgres/wire-upgrade.js";
 import { optionalIndex } from "../../base/postgres/optional-objects.js";
 import { CREATE_TASK, inboxInsert } from "./postgres-create-task.js";
 import { decoders } from "./postgres-decoders.js";
@@ -38,7 +40,6 @@ const PUBLIC_FUNCTIONS = [
  */
 export const BACKLOG_LEDGER: Ledger = {
   table: "backlog_migrations",
-  statements: BACKLOG_STATEMENTS,
   optional: [
     CREATE_TASK,
     TASKS_VIEW,
@@ -50,7 +51,7 @@ export const BACKLOG_LEDGER: Ledger = {
       "task_records",
       () => "(ended_ms, number) where state = 'dead' and is_given_up is not true",
     ),
-    // Release 0.3.0 needs the indexes on the milliseconds, so these cannot replace them yet.
+    // The view `tasks` searches by timestamps, and the root by milliseconds.
     optionalIndex("task_records_created_at", "task_records", () => `(${time("created_ms")})`),
     optionalIndex("task_records_ended_at", "task_records", () => `(${time("ended_ms")})`),
     optionalIndex("task_records_type", "task_records", () => "(type, created_ms, number)"),
@@ -92,8 +93,7 @@ export const BACKLOG_LEDGER: Ledger = {
     {
       name: "records",
       oldestReader: 1,
-      // Release 0.2.0 inserts by position, so new columns come last and are optional. The locks are taken together,
-      // so that a running root's statements wait instead of causing a deadlock.
+      // The locks are taken together, so that other sessions' statements wait instead of causing a deadlock.
       sql: (s) => `
         lock table ${s}.task_backlog_position, ${s}.task_backlog, ${s}.task_inbox;
         create table ${s}.task_records (
@@ -170,6 +170,8 @@ export const BACKLOG_LEDGER: Ledger = {
       oldestReader: 1,
       sql: (s) => `alter table ${s}.task_checkpoints add marks bytea;`,
     },
+    { name: "statements as functions", oldestReader: 1, sql: (s) => createFunctions(s, BACKLOG_STATEMENTS) },
+    WIRE_MARK,
   ],
 };
 

@@ -14,7 +14,7 @@ import {
 import type { Page } from "../../../machines/tasks/requests.js";
 import type { TaskTrend } from "../../../machines/tasks/trend.js";
 import { InvalidOptionError } from "../../base/errors.js";
-import type { CachedStatement } from "../../base/postgres/cached-statements.js";
+import { type CachedStatement, callOf } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 import { GENERATION } from "../../base/postgres/generation.js";
 import { floorSql, type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
@@ -84,6 +84,7 @@ const READ_INBOX: CachedStatement = {
     ),
 };
 
+/** A migration has this list, and the text of each statement with the constants in it. */
 export const BACKLOG_STATEMENTS = [
   WRITE,
   PURGE,
@@ -134,13 +135,16 @@ export class PostgresTable implements BacklogTable {
 
   async write(from: Position, change: TableChange): Promise<boolean> {
     this.#mayHaveChanged();
-    const moved = await this.#database.rows(WRITE, writeValues(from, change));
+    const moved = await this.#database.rows(callOf(this.#s, WRITE), writeValues(from, change));
     return moved.length > 0;
   }
 
   async purge(at: Position, purge: Purge): Promise<Purged | null> {
     const countMax = this.#recount.check() ? purge.countMax : Number.MAX_SAFE_INTEGER;
-    const [purged = null] = await this.#database.rows<Purged>(PURGE, purgeValues(at, { ...purge, countMax }));
+    const [purged = null] = await this.#database.rows<Purged>(
+      callOf(this.#s, PURGE),
+      purgeValues(at, { ...purge, countMax }),
+    );
     // A bound that has waited for the recount is applied by a later purge.
     return purged === null || countMax === purge.countMax ? purged : { ...purged, isOverCount: true };
   }
@@ -200,7 +204,7 @@ export class PostgresTable implements BacklogTable {
 
   async find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly Found[]> {
     const values = [byteas(ids.map(utf8)), byteas(keys.map(utf8))];
-    const found = await this.#database.rows<Selected | SelectedRecord>(FIND[scope], values);
+    const found = await this.#database.rows<Selected | SelectedRecord>(callOf(this.#s, FIND[scope]), values);
     return found.flatMap<Found>((each) => ("outcome" in each ? (endedRecordOf(each) ?? []) : storedRowOf(each)));
   }
 
@@ -211,7 +215,7 @@ export class PostgresTable implements BacklogTable {
 
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {
     const columns = (["lane", "after", "limit"] as const).map((name) => bigints(reads.map((read) => read[name])));
-    return this.#read(READ_LANES, columns);
+    return this.#read(callOf(this.#s, READ_LANES), columns);
   }
 
   /** The inputs are read last. */
@@ -252,7 +256,7 @@ export class PostgresTable implements BacklogTable {
 
   readInbox(limit: number): Promise<readonly StoredRow[]> {
     const { mark, number } = this.#inbox.floor;
-    return this.#read(READ_INBOX, [limit, mark, number]);
+    return this.#read(callOf(this.#s, READ_INBOX), [limit, mark, number]);
   }
 
   async countUnread(): Promise<readonly EndedCount[]> {
@@ -281,7 +285,7 @@ export class PostgresTable implements BacklogTable {
     this.#database.poll.stayActive();
   }
 
-  async #read(statement: string | CachedStatement, values: unknown[]): Promise<readonly StoredRow[]> {
+  async #read(statement: string, values: unknown[]): Promise<readonly StoredRow[]> {
     return (await this.#database.rows<Selected>(statement, values)).map(storedRowOf);
   }
 }

@@ -7,7 +7,7 @@
  */
 import type { KeptAfter } from "../../../machines/tasks/backlog/contract.js";
 import { axisOf, type TaskTrend } from "../../../machines/tasks/trend.js";
-import type { CachedStatement } from "../../base/postgres/cached-statements.js";
+import { type CachedStatement, callOf } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 import { bigints } from "./postgres-arrays.js";
 
@@ -110,7 +110,8 @@ export class TrendReader {
     while (missing.length > 0) {
       const batch = missing.splice(0, PERIODS_PER_READ);
       const bounds = [batch.map(({ fromMs }) => fromMs), batch.map(({ untilMs }) => untilMs)];
-      const read = await this.#database.rows<Period>(READ_PERIODS, [state, ...bounds.map(bigints)]);
+      const call = callOf(this.#database.schema, READ_PERIODS);
+      const read = await this.#database.rows<Period>(call, [state, ...bounds.map(bigints)]);
       for (const [place, span] of batch.entries()) {
         const period = read[place] as Period;
         periods.set(span, period);

@@ -163,6 +163,8 @@ export interface BacklogParts {
   readonly recordLimits?: RecordLimits;
   /** Checks the server and the tables. @throws StateManagerError */
   open(): Promise<void>;
+  /** Called by each root when its term begins. */
+  readonly onLead?: () => void;
 }
 
 /** Where tasks wait that do not fit into the root's memory: see `postgresBacklog`. */

@@ -2,7 +2,7 @@
  * Converts a checkpoint's value to bytes and back.
  *
  * The payload codec knows neither `Buffer` nor `Error`. So the value has plain bytes and plain objects in their places,
- * and separate marks say where these are. Release 0.6.0 ignores the marks.
+ * and separate marks say where these are.
  */
 import { type BufferMarks, bufferMarksOf, withBuffers } from "../../../machines/state/buffer-marks.js";
 import { exceedsBytes } from "../../../machines/state/value-size.js";

@@ -1,8 +1,8 @@
 /** A task that is assigned in the batch that created it takes its large input from the request, which saves a read. */
 import type { Assignment, RequestOf, TaskOutcome, TaskRequest } from "../../../machines/tasks/requests.js";
 
-export function isCreation(request: TaskRequest): request is RequestOf<"task.create" | "task.add" | "task.submit"> {
-  return request.type === "task.create" || request.type === "task.add" || request.type === "task.submit";
+export function isCreation(request: TaskRequest): request is RequestOf<"task.create"> {
+  return request.type === "task.create";
 }
 
 /** All three arguments belong to one batch. */

@@ -1,6 +1,6 @@
 /**
  * The workers of one call of `work`: one for the shared slots, and one for each type with slots of its own. The root
- * sees ordinary workers, so a root of any release keeps their slots apart. The first worker has the id of the call.
+ * sees ordinary workers, so it keeps their slots apart. The first worker has the id of the call.
  */
 import type { WorkerWish } from "../../../machines/tasks/requests.js";
 import type { HostWaitOptions } from "../../coordination/client/client.js";

@@ -1,6 +1,6 @@
 /**
  * The calls to one member of a pool that have ended for their callers, while their handlers may still run. They stay in
- * the member's load until it sends an answer without `handlerRuns`. A member of 0.4.0 never sets that field, so its first
+ * the member's load until it sends an answer without `handlerRuns`. A plain child never sets that field, so its first
  * answer frees the slot.
  *
  * There is no timer: the member measures the grace period, and a member that stays silent loses its session.

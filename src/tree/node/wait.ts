@@ -58,6 +58,7 @@ function warnUnlessStarted(runtime: NodeRuntime, state: CoordinationState): () =
 
 function timedOut(runtime: NodeRuntime, state: CoordinationState, timeoutMs: number): WaitTimeoutError {
   const error = new WaitTimeoutError(`${runtime.core.path} ${state}`, timeoutMs, obstaclesOf(runtime));
+  if ((runtime.uplink?.announcer.refusal ?? "") !== "") return Object.assign(error, { reason: "REFUSED" });
   const isUnanswered = runtime.isStarted && runtime.uplink?.isUnanswered === true;
   return isUnanswered ? Object.assign(error, { reason: "NEVER_ANSWERED" }) : error;
 }

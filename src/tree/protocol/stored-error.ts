@@ -1,6 +1,5 @@
 /** Converts what a task handler or a workflow step threw into the form that is stored. */
 import { types } from "node:util";
-import { refusalReasonIn } from "../../../machines/state/legacy-wording.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { isDueToCancellation, type StepError } from "../../../machines/workflows/retry.js";
 import { codeOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
@@ -39,7 +38,8 @@ export function toStoredError(thrown: unknown): StoredError {
 export function refusalReasonOf({ code, details, message }: StoredError): string | undefined {
   if (code !== "REQUEST_REFUSED") return undefined;
   const reason = propertyOf(details, "reason");
-  return typeof reason === "string" ? reason : refusalReasonIn(message);
+  // Errors that 0.5.0 has stored have the reason only at the end of their message.
+  return typeof reason === "string" ? reason : /\(([A-Z_]+)\)$/.exec(message)?.[1];
 }
 
 export interface RetryHints {
@@ -97,7 +97,7 @@ function describe(thrown: unknown, budget: Budget, stackMax: number): StoredErro
   };
 }
 
-/** A rejection's `reason` goes into `details`, because 0.5.0 accepts no further field in a step's error. */
+/** A rejection's `reason` is stored in `details`. */
 function detailsOf(thrown: unknown): unknown {
   if (isMeantForCallers(thrown)) return propertyOf(thrown, "details");
   return codeOf(thrown) === "REQUEST_REFUSED" ? { reason: propertyOf(thrown, "reason") } : undefined;

@@ -1,5 +1,5 @@
-/** Finds the secrets in a credentials file or a seed file, however an editor, a shell or a secret store has saved it. */
-import { decodeText, unwrapSetting } from "../../base/text-input.js";
+/** Finds the secrets in a credentials file or a seed file of UTF-8, whatever its line ends and surrounding spaces are. */
+import { decodeStrictly, InputError, unwrapSetting } from "../../base/text-input.js";
 
 const JWT = /^eyJ[\w=-]*\.[\w=-]+\.[\w=-]+$/;
 const SEED = /^S[A-Z2-7]{57}$/;
@@ -16,6 +16,14 @@ export function seedIn(file: Uint8Array | string): Uint8Array | undefined {
 }
 
 function lineLike(pattern: RegExp, file: Uint8Array | string): string | undefined {
-  const lines = decodeText(file).split("\n").map(unwrapSetting);
+  const lines = textOfFile(file).split("\n").map(unwrapSetting);
   return lines.find((line) => pattern.test(line));
+}
+
+function textOfFile(file: Uint8Array | string): string {
+  try {
+    return decodeStrictly(file);
+  } catch (error) {
+    throw new InputError(`the file with the NATS credentials cannot be read: ${(error as InputError).reason}`);
+  }
 }

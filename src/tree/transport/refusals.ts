@@ -24,7 +24,7 @@ export function warnOfRefusal(error: Error): void {
   if (error instanceof PermissionDeniedError) emitAsWarning(error);
 }
 
-/** Permissions that were written for an earlier release lack this one. The server then deletes idle consumers itself. */
+/** A log works without this permission, because the server deletes idle consumers itself. */
 export function isHarmless({ subject }: PermissionDeniedError): boolean {
   return subject.includes(".CONSUMER.DELETE.");
 }

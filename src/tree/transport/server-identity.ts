@@ -20,7 +20,7 @@ type Identity = Pick<ConnectionOptions, "host" | "checkServerIdentity">;
  * Returns the options to add to `tls` for one attempt. The certificate must have the address, or `localhost` if the
  * address is local. A cluster announces addresses, so an announced server may also have a name from `servers`.
  *
- * A user's own `checkServerIdentity` still gets "localhost", as in 0.10.0. It may look up a pinned key by that name.
+ * A user's own `checkServerIdentity` gets "localhost", because it may look up a pinned key by that name.
  */
 export function identityOf(address: DialledAddress, servers: readonly string[], tls: ConnectionOptions): Identity {
   const { hostname, tlsName = "", gossiped = false } = address;

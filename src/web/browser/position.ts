@@ -17,7 +17,7 @@ export class Position {
     return this.#step !== null;
   }
 
-  /** Call it for each request. A gateway of an older release sends no view to a poll that has `seen` it. */
+  /** Call it for each request. */
   begin(isShown: boolean): Pick<WatchTarget, "seen" | "after" | "current" | "listenedMs"> {
     const step = this.#step;
     // The page's clock may have been set back.

@@ -1,11 +1,15 @@
 /** A step cancels a task that cannot or must not start. The task's end records why, also for the next orchestrator. */
-import { NO_WORKER, withdrawalIn, WORKER_LOST } from "../../../machines/state/legacy-wording.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { TaskFailedError } from "../../base/errors.js";
 import { shortened } from "../../base/mishaps.js";
 import { withdrawTask } from "../../tasks/tasks.js";
 import type { Endpoint } from "../../tree/node/node.js";
+
+/** The stored ends of release 0.5.0 have only these phrases, so `withdrawalIn` needs them unchanged. */
+const NO_WORKER = "its step is unrunnable: ";
+const WORKER_LOST = "its step has lost its worker: ";
+export const HALTED = "it was paused or cancelled while it waited for a worker";
 
 interface Withdrawal {
   /** `WORKER_LOST` counts as an interruption, or a step that kills its only worker would do so for ever. */
@@ -30,4 +34,13 @@ export function withdrawnOutcome(error: TaskFailedError): AttemptOutcome | undef
   if (failure === undefined) return undefined;
   if (failure.code === "WORKER_LOST") return { status: "lost", reason: failure.message };
   return { status: "unrunnable", reason: failure.message, isWithdrawn: failure.code === "STEP_HALTED" };
+}
+
+/** Reads the cause from the message of a task that release 0.5.0 has stored as cancelled, without a `failure`. */
+function withdrawalIn(message: string): Withdrawal | undefined {
+  const loss = message.split(WORKER_LOST)[1];
+  if (loss !== undefined) return { code: "WORKER_LOST", message: loss };
+  const obstacle = message.split(NO_WORKER)[1];
+  if (obstacle === undefined) return undefined;
+  return { code: obstacle === HALTED ? "STEP_HALTED" : "NO_WORKER", message: obstacle };
 }

@@ -11,7 +11,7 @@ import type { RunSlots } from "./run-slots.js";
 
 const UNKNOWN_DEMANDS: readonly string[] = [ANY_WORKER];
 
-/** A run has no demands on record if its owner has died, or if a release up to 0.6.0 has queued it. */
+/** A run has no demands on record if its owner has died, or if it was stored by a release up to 0.6.0. */
 export function demandsOf({ demands }: FreeRun): readonly string[] {
   return demands ?? UNKNOWN_DEMANDS;
 }

@@ -9,8 +9,7 @@ import type { Peer, Survey } from "./state-manager.js";
 export interface SurveyAnswer extends Omit<Survey, "peers"> {
   /** The other orchestrators. Null if the request had their digest. */
   readonly peers: readonly Peer[] | null;
-  /** The function of 0.5.0 omits it. */
-  readonly peersDigest?: string;
+  readonly peersDigest: string;
 }
 
 /** Calls `workflow_survey` with this `me_peer`. Resolves with null if that has only a digest, which the server lacks. */
@@ -45,7 +44,7 @@ export class PeerCache {
     const answer = brief ?? (await ask(JSON.stringify({ ...stored, digest })));
     const { peers, peersDigest, ...survey } = answer as SurveyAnswer;
     const others = peers?.map(toPeer) ?? known?.others ?? [];
-    if (peersDigest !== undefined) this.#known.set(peer.id, { own, others, digest, peersDigest });
+    this.#known.set(peer.id, { own, others, digest, peersDigest });
     return { ...survey, peers: [peer, ...others] };
   }
 
@@ -54,9 +53,8 @@ export class PeerCache {
   }
 }
 
-/** If a restore has brought back the function of 0.5.0, `types` makes it fail instead of storing this as a peer. */
 function briefRequest({ digest, peersDigest }: Known): string {
-  return JSON.stringify({ types: null, digest, peersDigest });
+  return JSON.stringify({ digest, peersDigest });
 }
 
 /** Drops the fields that only the database needs. */

@@ -1,7 +1,8 @@
 /** The tables and functions of workflows in PostgreSQL, as a list of migrations. */
 import type { Ledger } from "../../base/postgres/migrations.js";
+import { wireUpgrade } from "../../base/postgres/wire-upgrade.js";
 import { optionalIndex } from "../../base/postgres/optional-objects.js";
-import { SURVEY_FUNCTION } from "./postgres-survey-function.js";
+import { surveyWithDigests } from "./postgres-survey-function.js";
 
 /** Rows change often: room beside each for its next version, and a vacuum that comes early. */
 const HOT = "with (fillfactor = 60, autovacuum_vacuum_scale_factor = 0.05, autovacuum_vacuum_cost_limit = 1000)";
@@ -101,8 +102,8 @@ end $$;`;
 const NEVER = "9223372036854775807";
 
 /**
- * `owner` and `due_ms` stay what processes of the first version read. For a run in a newer format both are null, so that
- * those processes never take it, and its owner is in `owner_2`. A parked run looks due to them, because they cannot wake it.
+ * `owner` and `due_ms` are for runs in format 1, where a parked run has a `due_ms` too. For a run in a later format both
+ * are null, and its owner is in `owner_2`.
  *
  * `queue_ms` is the time since which, or from which, a run without an owner is ready. `is_unreported` marks a child
  * whose end its parent may not know yet. `deployed_at` orders the versions of a name by when each was last deployed.
@@ -115,7 +116,7 @@ alter table ${s}.workflow_states
   add is_unreported boolean not null default false;
 alter table ${s}.workflow_definitions add deployed_at timestamptz not null default now();`;
 
-/** Replaces the first version's function, so that older processes maintain the new columns, too. */
+/** Replaces the first migration's function with one that maintains the new columns. */
 const commitWithQueues = (s: string): string => `
 create or replace function ${s}.workflow_commit(
   summaries jsonb[], writers text[], changes text[], plans text[], task_runs integer[], task_ids text[], task_statuses text[], tasks text[]
@@ -185,7 +186,7 @@ begin
   return won;
 end $$;`;
 
-/** The survey of releases up to 0.5.0. It serves until `SURVEY_FUNCTION` has replaced it. */
+/** The survey of the second migration, which the third replaces. */
 const survey = (s: string): string => `
 create function ${s}.workflow_survey(me text, me_peer jsonb, lease_ms integer, now_ms bigint, free_max integer)
 returns json language plpgsql set enable_seqscan = off set jit = off set plan_cache_mode = force_generic_plan as $$
@@ -237,12 +238,14 @@ const QUEUE_INDEXES = {
   workflow_states_ended_ms_idx1: "(ended_ms) where is_unreported",
 };
 
+/** The length of a lease, which is stored with its peer. Null in a row of release 0.1.0. */
+export const LEASE = "(peer->>'leaseMs')::bigint * interval '1 ms'";
+/** A lease that was renewed while the server's clock was ahead. It would keep the runs of a dead process for that long. */
+export const OVERLONG = `alive_until > clock_timestamp() + ${LEASE} + interval '1 s'`;
+
 export const WORKFLOW_LEDGER: Ledger = {
   table: "workflow_migrations",
-  optional: [
-    SURVEY_FUNCTION,
-    ...Object.entries(QUEUE_INDEXES).map(([name, sql]) => optionalIndex(name, "workflow_states", () => sql)),
-  ],
+  optional: Object.entries(QUEUE_INDEXES).map(([name, sql]) => optionalIndex(name, "workflow_states", () => sql)),
   migrations: [
     { name: "runs, steps and history", oldestReader: 1, sql: (s) => tables(s) + commit(s) },
     {
@@ -250,5 +253,11 @@ export const WORKFLOW_LEDGER: Ledger = {
       oldestReader: 1,
       sql: (s) => queues(s) + commitWithQueues(s) + survey(s),
     },
+    { name: "survey with digests and ranks", oldestReader: 1, sql: surveyWithDigests },
+    wireUpgrade(4, {
+      table: "workflow_orchestrators",
+      isAlive: `alive_until > clock_timestamp() and (${OVERLONG}) is not true`,
+      description: "'the orchestrator ' || id",
+    }),
   ],
 };

@@ -18,7 +18,7 @@ import { PostgresDefinitions } from "./postgres-definitions.js";
 import { HeldIds } from "./postgres-held-ids.js";
 import { PostgresLongQueue } from "./postgres-long-queue.js";
 import { PeerCache, type SurveyAnswer, toPeer } from "./postgres-peers.js";
-import { WORKFLOW_LEDGER } from "./postgres-schema.js";
+import { LEASE, OVERLONG, WORKFLOW_LEDGER } from "./postgres-schema.js";
 import { PostgresSignals, SIGNAL_LEDGER } from "./postgres-signals.js";
 import {
   type CommitRow,
@@ -66,7 +66,7 @@ export interface PostgresStateOptions extends DatabaseOptions {
 export interface PostgresState extends StateManager, AsyncDisposable {
   /** Connects and checks the tables now, which otherwise the first use does. @throws StateManagerError */
   initialize(): Promise<void>;
-  /** Makes or updates the tables; safe beside other processes, older ones too. @throws StateManagerError */
+  /** Makes or updates the tables; safe beside other processes. @throws StateManagerError */
   migrate(): Promise<void>;
   /** Closes the connections that it made. Stop the nodes that use it first. */
   close(): Promise<void>;
@@ -276,7 +276,7 @@ class StateInPostgres implements PostgresState {
     });
     if (survey === null) return null;
     const hasSignals = probe.read(signals);
-    const hasWork = hasRuns === true || survey.free.length > 0 || (survey.endedChildren?.length ?? 0) > 0;
+    const hasWork = hasRuns === true || survey.free.length > 0 || survey.endedChildren.length > 0;
     if (hasWork || leaseMs < QUIET_LEASE_MIN_MS) database.poll.stayActive();
     if (hasClockGoneBack)
       await this.#database.heartbeat(
@@ -397,11 +397,6 @@ function isBusyAt(s: string, untilMs: string): string {
   return `coalesce((select min(owner) ${runs}), (select min(owner_2) ${runs})) is not null
     or (select min(coalesce(queue_ms, due_ms)) ${runs} where owner is null and owner_2 is null) <= ${untilMs}`;
 }
-
-/** The length of a lease, which is stored with its peer. Null for an older release. */
-const LEASE = "(peer->>'leaseMs')::bigint * interval '1 ms'";
-/** A lease that was renewed while the server's clock was ahead. It would keep the runs of a dead process for that long. */
-const OVERLONG = `alive_until > clock_timestamp() + ${LEASE} + interval '1 s'`;
 
 /** Selects the runs that `versionsOf` lists, if they are still at those versions. */
 const AT_VERSIONS = "workflow_id = any($1) and version = ($2::integer[])[array_position($1, workflow_id)]";

@@ -1,22 +1,21 @@
 /**
- * The current `workflow_survey`, which renews an orchestrator's lease and returns its `SurveyAnswer`. It replaces that of
- * the second migration under the same signature, so older releases call it too, and its grants stay.
+ * The current `workflow_survey`, which renews an orchestrator's lease and returns its `SurveyAnswer`. The third migration
+ * replaces that of the second under the same signature, so its grants stay.
  *
- * It offers an orchestrator only the runs whose format it reads. One up to 0.5.0 announces no format, and would spend a
- * slot on each run that it fails to load. It reads the others' executors only if they have changed, or a run is due.
+ * It offers an orchestrator only the runs whose format it reads. It reads the others' executors only if they have
+ * changed, or a run is due.
  */
-import type { OptionalObject } from "../../base/postgres/optional-objects.js";
 
-const IS_READABLE = "coalesce((summary->>'format')::integer, 1) <= coalesce((me_peer->>'readsFormat')::integer, 4)";
-/** A sum, because each renewal changes the order of the rows. An orchestrator up to 0.5.0 stores no digest. */
+const IS_READABLE = "coalesce((summary->>'format')::integer, 1) <= (me_peer->>'readsFormat')::integer";
+/** A sum, because each renewal changes the order of the rows. A row of a release up to 0.5.0 has no digest. */
 const PEERS_DIGEST = "coalesce(sum(hashtextextended(coalesce(peer->>'digest', peer::text), 0)), 0)::text";
 
-/** A release up to 0.6.0 stores no rank. `queue_ms` limits the rank from a clock that was ahead. */
+/** A run of a release up to 0.6.0 has no rank. `queue_ms` limits the rank from a clock that was ahead. */
 export const RANK_MS = "least(queue_ms, coalesce((summary->'queue'->>'rankMs')::bigint, created_ms))";
 export const DEMANDS = "(summary->'queue'->'demands')";
 
 /** Every part reads an index, whatever the statistics say. */
-const sql = (s: string): string => `
+export const surveyWithDigests = (s: string): string => `
 create or replace function ${s}.workflow_survey(me text, me_peer jsonb, lease_ms integer, now_ms bigint, free_max integer)
 returns json language plpgsql set enable_seqscan = off set jit = off set plan_cache_mode = force_generic_plan as $$
 declare
@@ -76,11 +75,3 @@ begin
         and coalesce((select coalesce(owner, owner_2) from ${s}.workflow_states where workflow_id = c.parent_id), me) = me
       order by ended_ms limit free_max) r));
 end $$;`;
-
-export const SURVEY_FUNCTION: OptionalObject = {
-  kind: "function",
-  name: "workflow_survey",
-  state: (s) => `case when exists (select from pg_proc where proname = 'workflow_survey'
-    and pronamespace = to_regnamespace('${s}') and strpos(prosrc, 'rankMs') > 0) then 'present' else 'missing' end`,
-  sql,
-};

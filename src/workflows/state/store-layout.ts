@@ -11,8 +11,8 @@
  * `undo:<key>/<id>` its actor has given it up, and it may still undo steps
  * `executor/<type>\n<id>`  it is parked until an orchestrator has this executor
  *
- * Runs in format 2 are indexed under `owned2/` and `due2/`, where releases that cannot run them do not look.
- * Formats 3 and 4, which the same releases can run, share `owned3/` and `due3/`. Formats 5 and 6 each have their own.
+ * Runs in format 2 are indexed under `owned2/` and `due2/`, so that a process finds only the formats that it reads.
+ * Formats 3 and 4 share `owned3/` and `due3/`. Formats 5 and 6 each have their own.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { NEW_RUN_KEY, WORKFLOWS_PREFIX } from "../../../machines/store/ledger.js";
@@ -32,12 +32,12 @@ export const FORMATS: readonly number[] = [1, 2];
 /** The formats of runs that have indexes of their own. */
 export const INDEXED_FORMATS: readonly number[] = [1, 2, 3, 5, 6];
 
-/** The time under `due/` of a parked run without a timer. Older releases cannot wake such a run, so they see it as due. */
+/** The time under `due/` of a parked run without a timer. Surveys begin after it. */
 export const PARKED = 1;
 
 /**
- * Older releases derive a run's key under `due/` from the stored summary, whose `dueMs` therefore is the time in that key.
- * The mark has the real `dueMs`.
+ * The `dueMs` of the stored summary is the time in the run's key under `due/`, and the mark has the real `dueMs`. A head
+ * of release 0.1.0 may have no mark, and then the two are the same.
  */
 interface Mark {
   readonly layout: number;
@@ -107,7 +107,7 @@ export const expand = (bytes: unknown): string => inflateRawSync(bytes as Uint8A
 /** The time in a key under `due/`. */
 export const positionIn = ({ key }: StoreVersion): number => Number(key.split("/")[3]);
 
-/** Reads a key under `due/`. A release up to 0.6.0 stores no rank. */
+/** Reads a key under `due/`. One of a release up to 0.6.0 has no rank. */
 export function queuedRunOf(entry: StoreVersion): QueuedRun {
   const run = entry.value as Indexed;
   return { ...run, rankMs: Math.min(run.rankMs ?? Infinity, positionIn(entry)) };

@@ -67,7 +67,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
   "TOO_LARGE_FOR_HOP",
 ]);
 
-/** The search for ends that an older release did not report reads every run, so it is rarer when there are many. */
+/** The sweep reads every run, so it is rarer when there are many. */
 const SWEEP_MS = 60_000;
 const SWEEP_MS_PER_RUN = 20;
 
@@ -174,7 +174,7 @@ export class StoreState implements StateManager {
     if (head?.summary.version !== version) return false;
     const entries = await this.#parts(head);
     const keys = [runKey(id), turnKey(id), endedKey(id), indexKeys(head), entries.map(({ key }) => key)].flat();
-    // An earlier release that has ended the undo has left the key.
+    // If release 0.1.0 has ended the undo, the key is still stored.
     if (head.summary.actor !== undefined) keys.push(undoKey(undoMarkOf(head.summary), id));
     const compare = [{ key: runKey(id), revision: head.revision }];
     const { succeeded } = await this.#store.transaction({
@@ -221,7 +221,7 @@ export class StoreState implements StateManager {
   }
 
   /**
-   * Reports the children of parked parents that a process of an older release has ended, by a signal for example.
+   * Reports the children of parked parents that release 0.1.0 has stored as ended, without a key under `ended/`.
    * Also requeues ready runs whose place in the queue lies in the future.
    */
   async #sweep(): Promise<void> {

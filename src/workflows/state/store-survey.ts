@@ -90,7 +90,7 @@ export class StoreSurvey {
       this.#store.list(`${PREFIX}owned`), // all formats
       this.#store.list(endedKey(""), { limit: SCAN_MAX }),
       this.#parkedFor(peer.types),
-      this.#due(duePrefix(1, 0), undefined, nowMs, isWanted), // ready runs that an older release has written
+      this.#due(duePrefix(1, 0), undefined, nowMs, isWanted), // ready runs that release 0.1.0 has stored
       ...INDEXED_FORMATS.map((format) =>
         this.#due(duePrefix(format), `${duePrefix(format, PARKED)}\uFFFF`, nowMs, isWanted),
       ),
@@ -153,7 +153,7 @@ export class StoreSurvey {
     return (await Promise.all(entries.map((entry) => this.#unlessStale(entry)))).flat();
   }
 
-  /** An older release changes a parked run without removing it from this index. */
+  /** A stored entry is stale if release 0.1.0 has changed the parked run since. */
   async #unlessStale(entry: StoreVersion): Promise<readonly FreeRun[]> {
     const { id, version } = indexed(entry);
     const head = await this.#store.get(runKey(id));

@@ -87,9 +87,7 @@ export class Commits {
       );
       if ((await this.#unfinished()).some(({ owner }) => owner !== "own")) throw new TargetBusyError(); // FC3
       const { steps, ...details } = await gather(draft);
-      // An earlier release would mangle a name that is not UTF-8. It fails on anything but a list.
-      const isPlain = steps.every(({ path }) => path.isWellFormed());
-      await writeFile(join(draft, STEPS), JSON.stringify(isPlain ? steps : { version: 2, steps }));
+      await writeFile(join(draft, STEPS), JSON.stringify({ version: 2, steps }));
       await writeFile(join(draft, DETAILS), JSON.stringify(details));
       await move(draft, this.#folder("commit", token));
     } catch (error) {
@@ -156,6 +154,7 @@ export class Commits {
 
   async #complete(token: number): Promise<void> {
     const commit = this.#folder("commit", token);
+    // Up to 0.12.0, a commit whose names are all UTF-8 was stored as a bare list.
     const stored = (await readJson<Commit["steps"] | Pick<Commit, "steps">>(join(commit, STEPS))) ?? [];
     const steps = "steps" in stored ? stored.steps : stored;
     const { folders, touches } = (await readJson<Omit<Commit, "steps">>(join(commit, DETAILS))) ?? NO_CHANGES;

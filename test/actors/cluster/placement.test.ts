@@ -9,7 +9,7 @@ const SHARDS = 64;
 function host(path: string, fields: Partial<HostEntry> = {}): HostEntry {
   const state = { identity: "db", isVolatile: false, isCentral: true, shards: SHARDS };
   const report = { boot: path, epoch: [1], version: "1", leaseMs: 1_000, isEligible: true, claims: [], floors: [] };
-  return { path, ...state, ...report, ...fields };
+  return { path, phase: "serving", ...state, ...report, ...fields };
 }
 
 function place(hosts: readonly HostEntry[]): readonly string[] {

@@ -1,8 +1,7 @@
 /** What invocations emit, as readers on other nodes receive it. */
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { type AnyEventObject, createMachine, emit, fromCallback, fromPromise, setup } from "xstate";
 import { type ActorHostOptions, actorKind, actors, type StreamChunk, type StreamOptions } from "../../../src/actors.js";
-import { SessionStreams } from "../../../src/actors/cluster/streams/session-streams.js";
 import { internalsOf } from "../../../src/actors/cluster/subscription.js";
 import { attemptOf } from "../../../src/actors/kind/attempt.js";
 import { testActor } from "../../../src/testing/index.js";
@@ -213,13 +212,6 @@ describe("a stream", () => {
     read();
     await pass(2 * kind.settings.idleMs);
     expect([host.status()[0]?.awake, activations]).toEqual([0, 0]);
-  });
-
-  it("fails with a clear error if the host ignores the request, as older releases do", async () => {
-    const ignored = vi.spyOn(SessionStreams.prototype, "add").mockReturnValue();
-    onTestFinished(() => ignored.mockRestore());
-    const { cluster, read } = await chat();
-    await expect(cluster.settle(read().ended)).rejects.toThrow("the host shop.a runs fractal-tree 0.4.0 or earlier");
   });
 });
 

@@ -18,7 +18,7 @@ const shipping = workflow("shipping", operation<{ text: string }, { label: strin
   .step("pack", pack, ({ variable }) => ({ input: variable("text") }))
   .returns(({ resultOf }) => resultOf("pack") as never);
 const LOGIC = {
-  task: fromTask(charge, { attempts: 2, backoffMs: 1 }),
+  task: fromTask(charge, { retry: { maxAttempts: 2, initialDelayMs: 1 } }),
   run: fromWorkflow(shipping),
   checked: fromTask(checked),
 };

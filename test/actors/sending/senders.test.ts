@@ -7,7 +7,7 @@ import { liveActors } from "../../../src/actors/live/live.js";
 import { outboxOf } from "../../../src/actors/live/outbox.js";
 import { liveKind, sendToActor } from "../../../src/app.js";
 import { createNode, machineAt, nodeOf, sendToNode } from "../../../src/index.js";
-import { KEPT_INCIDENTS } from "../../../src/tree/node/operating/node-operations.js";
+import { nodeOperations } from "../../../src/tree/node/operating/node-operations.js";
 import { testApp } from "../../../src/testing/index.js";
 import { Fleet } from "../../app/singleton-fleet.js";
 import { puppet } from "../../tree/machine-node/stage.js";
@@ -214,7 +214,7 @@ describe("a live receiver", () => {
     outboxOf(site);
     await tell("shop.site.bell", "go");
     await world.run(15_000);
-    const incidents = await cluster.settle(site.call("shop", KEPT_INCIDENTS, { withDrops: true }));
+    const incidents = await cluster.settle(site.call("shop", nodeOperations.incidents, {}));
     expect(incidents.filter(({ kind }) => kind === "drop")).toMatchObject([{ path: "shop.site.bell" }]);
   });
 

@@ -169,11 +169,10 @@ it.each([{ settings: {} }, { settings: null }, { settings: {}, machine: {} }])(
   },
 );
 
-it.each(["entre", "audit"])("testNode reports %s, and its report keeps the keys of 0.11.0", async (type) => {
+it.each(["entre", "audit"])("testNode reports %s", async (type) => {
   const children = [{ id: "robot", machine: createMachine({ entry: sendParent({ type }) }) }];
   const create = (here: object) =>
     createNode({ path: "floor", ...here, machine: handling("enter"), children } as never);
   const report = await testNode(create, { subtree: true, maxSteps: 20 });
   expect(report.unknownEvents).toEqual([expect.stringContaining(`floor.robot sent ${type} to floor`)]);
-  expect(Object.keys(report)).not.toContain("unknownEvents");
 });

@@ -15,20 +15,12 @@ import type { Storage } from "./storage.js";
 
 export const ROOT = "shop";
 
-/** The functions that differ between releases of the package. */
-export interface Release {
-  readonly createNode: typeof createNode;
-  readonly actors: typeof actors;
-}
-
 /** What the processes run. */
 export interface Program {
   hosting(process: SimulatedHost): ReturnType<typeof hosting>;
   kind(member: Member, node: Node): ActorKind;
   /** The machine of each host's node, if any. */
   readonly hostMachine?: AnyStateMachine | undefined;
-  /** The earlier release that the hosts of a version run, if any. */
-  releaseOf?(version: number): Release | undefined;
 }
 
 export interface ClusterOptions {
@@ -88,12 +80,11 @@ export class Cluster {
     const process = network.host(name, { wallSkewMs: role.startsWith("h") ? (2 * random() - 1) * SKEW_MS : 0 });
     const here = { transport: process.transport, clock: process.clock, random: process.random };
     const options = { ...here, logger: this.#logger(name) };
-    const release = this.#releaseOf(role, version);
     const machine = this.#options.program.hostMachine;
-    const child = (): Node => release.createNode({ path: `${ROOT}.${role}`, ...options, ...(machine && { machine }) });
+    const child = (): Node => createNode({ path: `${ROOT}.${role}`, ...options, ...(machine && { machine }) });
     const node = role.startsWith("c") ? null : role === ROOT ? this.#root(process, options) : child();
     const endpoint = node ?? createClient({ root: ROOT, name: role, ...options });
-    const member = { name, role, process, node, version, actors: release.actors(endpoint).of(KIND), host: null };
+    const member = { name, role, process, node, version, actors: actors(endpoint).of(KIND), host: null };
     const previous = this.members.get(role);
     previous?.process.clock.setTimeout(() => void previous.node?.stop(), OVERLAP_MS);
     this.members.set(role, member);
@@ -142,10 +133,6 @@ export class Cluster {
     member.process.clock.defer(() => void member.node?.stop());
   }
 
-  #releaseOf(role: string, version: number): Release {
-    return (role.startsWith("h") ? this.#options.program.releaseOf?.(version) : undefined) ?? { createNode, actors };
-  }
-
   #root(process: SimulatedHost, here: Here & { readonly logger: Logger }): Node {
     const publish = here.transport.publish.bind(here.transport);
     here.transport.publish = (...args): void => {
@@ -166,9 +153,8 @@ export class Cluster {
   async #host(member: Member, node: Node): Promise<void> {
     const { storage, program, journal, settings } = this.#options;
     const kind = program.kind(member, node);
-    const release = this.#releaseOf(member.role, member.version);
     try {
-      member.host = await release.actors(node).host([kind], {
+      member.host = await actors(node).host([kind], {
         state: storage.connect(member),
         leaseMs: LEASE_MS,
         ...settings.limits,

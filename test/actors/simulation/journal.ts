@@ -86,8 +86,6 @@ export type Invariant =
   | "handoff-release"
   /** An actor that only waits is not in memory, and no new owner wakes it. */
   | "handoff-sleep"
-  /** A host of the previous release changes no waiting actor, and gives up no command. */
-  | "handoff-rollback"
   /** Of a result, a time limit and a post, the earliest wins, within the skew of the clocks. */
   | "in-time"
   /** After a restore and `resume`, an actor waits only for work that is running. */

@@ -68,9 +68,9 @@ export const SCENARIO_BUGS: readonly Bug[] = [
   [
     "burst-as-duplicates",
     "events whose answers are too large together are repeated",
-    `${CLUSTER}/calls/actor-calls.ts`,
-    "{ id, items, takesParts: true }",
-    "{ id, items }",
+    `${CLUSTER}/hosting/host-operations.ts`,
+    "isLocal || hasSmallAnswer",
+    'isLocal || hasSmallAnswer || "items" in input',
     { file: `${CLUSTER}/calls/actor-calls.ts`, find: "Math.min(BATCH_MAX, Math.floor(fitting))", replace: "BATCH_MAX" },
   ],
   [
@@ -83,9 +83,9 @@ export const SCENARIO_BUGS: readonly Bug[] = [
   [
     "large-letters-unlisted",
     "large dead letters cannot be listed",
-    `${CLUSTER}/queries.ts`,
-    "timeoutMs, takesParts: true }",
-    "timeoutMs }",
+    `${CLUSTER}/hosting/host-operations.ts`,
+    "isLocal || hasSmallAnswer",
+    'isLocal || hasSmallAnswer || "shards" in input',
   ],
   [
     "large-message-blocks",

@@ -17,8 +17,6 @@ const simulator: Simulator = {
     "test/actors/memory-inbox.ts",
     "test/workflows/simulation/dags.ts",
     "test/log/simulation",
-    "test/simulation/packed-release.ts",
-    "test/versions/13405a03.tgz",
   ],
   program: "test/actors/simulation/seed-worker.ts",
   folder: `actors-${process.pid}`,

@@ -101,8 +101,9 @@ export const SETTINGS: readonly Setting[] = ([1, 2] as const).flatMap((replicas)
 });
 
 function optionsAt(place: string, rule: Setting["rule"]): Setting["options"][] {
-  const mayCache = place === ROOT && "admits" in RULES[rule];
-  return [{}, { authorizeActors: true }, ...(mayCache ? [{ authorizeCacheMs: 60_000 }] : [])];
+  if (place !== ROOT) return [{}, { authorizeActors: true }];
+  // The root rejects `authorizeActors`.
+  return "admits" in RULES[rule] ? [{}, { authorizeCacheMs: 60_000 }] : [{}];
 }
 
 export function nameOf({ replicas, place, rule, options }: Setting): string {

@@ -1,7 +1,6 @@
 /** The application of the chaos run: accounts that send each event on and enqueue a receipt, purchases, tasks and workflows. */
 import { setTimeout as sleep } from "node:timers/promises";
-import * as library from "fractal-tree/app";
-import { actorKind, type App, type AppOptions, operation, sendToActor, task } from "fractal-tree/app";
+import { actorKind, type App, type AppOptions, enqueueTask, operation, sendToActor, task } from "fractal-tree/app";
 import type { RunningTask } from "fractal-tree/services";
 import { resultOf, sequential, type StepContext } from "fractal-tree/workflows";
 import { assign, createMachine, enqueueActions, fromCallback, fromPromise, setup } from "xstate";
@@ -31,9 +30,6 @@ export const TICK = "tick";
 const types = { context: {} as { ids: string[] }, events: {} as { type: "add"; actor: string; id: string } };
 
 const receipt = task("receipt", operation<WorkInput, string>());
-/** The replicas may run an earlier release. */
-const CAN_ENQUEUE = "enqueueTask" in library;
-
 export const ledger = actorKind(
   "ledger",
   setup({ types }).createMachine({
@@ -57,7 +53,7 @@ export const account = actorKind(
           ),
           enqueueActions(({ enqueue, event }) => {
             const input = { work: receiptOf(event.id), behaviour: { forMs: RECEIPT_MS } };
-            if (CAN_ENQUEUE) enqueue(library.enqueueTask(receipt, input));
+            enqueue(enqueueTask(receipt, input));
           }),
         ],
       },
@@ -119,7 +115,6 @@ export interface Host {
 export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Partial<AppOptions> {
   const { id, plan, journal, purchase } = host;
   const executions = new Executions(id, journal);
-  if (CAN_ENQUEUE) journal.write({ type: "enqueues" });
   return {
     ...declareSingleton(journal),
     actors: [

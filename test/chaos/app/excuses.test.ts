@@ -61,7 +61,7 @@ function noRoomFor(type: string): string {
 /** The receipt of an event at 1 s starts at 30 s. */
 function lateReceipt(line: AppRecord): AppRecord[] {
   const acknowledged = at(1_000, { type: "acknowledged", work: "event", id: "e" });
-  return runWith([at(1, { type: "enqueues" }), acknowledged, line, execute(30_000, 30_100, receiptOf("e"))]);
+  return runWith([acknowledged, line, execute(30_000, 30_100, receiptOf("e"))]);
 }
 
 describe("a task that runs alone", () => {

@@ -135,8 +135,6 @@ type CallerEvent =
   | { readonly type: "failed"; readonly what: string };
 
 type HostEvent =
-  /** The replica's accounts enqueue receipts. Those of a library without `enqueueTask` do not. */
-  | { readonly type: "enqueues" }
   /** A handler, or the executor of a `step`, has started. It returns `execution`, which is unique. */
   | {
       readonly type: "started";

@@ -89,9 +89,8 @@ const COMMANDS = {
     startTaskLoad(caller);
     startHungLoad(caller);
     startPurchaseLoad(caller);
-    // The option --library may name a release without live actors or checkpoints.
-    if ("live" in app) startLiveLoad(caller, id);
-    if ("wake" in app.tasks) startCheckpointLoad(caller);
+    startLiveLoad(caller, id);
+    startCheckpointLoad(caller);
     startRoomLoad(caller, id);
     if (plan.hosts !== undefined) startServiceLoad(caller, id);
     if (plan.isCloud === true) startCloudLoad(caller, id);

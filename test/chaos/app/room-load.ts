@@ -31,8 +31,6 @@ const machine = createMachine({
 });
 
 export function startRoomLoad(caller: Caller, replica: string): void {
-  // The option --library may name a release without rooms.
-  if (!("sendToRoom" in library)) return;
   const { app, journal, random } = caller;
   const guests = app.live.of(library.liveKind("guest", machine));
   const lobby = guests.room(LOBBY);

@@ -37,7 +37,7 @@ function campaign(priority: number, createdMs: number): AppRecord[] {
 /** An account has applied the event `e` by the first second. */
 function withEvent(records: readonly AppRecord[][]): AppRecord[] {
   const calls = (["submitted", "acknowledged"] as const).map((type) => at(1_000, { type, work: "event", id: "e" }));
-  return runWith([at(1, { type: "enqueues" }), calls, ...records], { events: ["e"], notes: ["e"] });
+  return runWith([calls, ...records], { events: ["e"], notes: ["e"] });
 }
 
 const receipt = (fromMs: number, event = "e"): AppRecord[] => execute(fromMs, fromMs + 100, receiptOf(event));

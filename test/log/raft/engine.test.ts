@@ -131,7 +131,7 @@ it("goes on when it is sent what is no frame", async () => {
   const { transport } = cluster.host("stranger");
   for (let length = 0; length < 300; length++) {
     const noise = Array.from({ length }, () => cluster.random() * 256);
-    const bytes = Uint8Array.from([1, 0, 0xc3, 0xc4, length].slice(0, length % 6).concat(noise));
+    const bytes = Uint8Array.from([2, 0, 0xc3, 0xc4, length].slice(0, length % 6).concat(noise));
     for (const subject of ["ft.sim.raft.a.b", "ft.sim.raft-order.1"]) transport.publish(subject, bytes);
   }
   await cluster.clock.advance(100);

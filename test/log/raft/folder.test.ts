@@ -65,11 +65,13 @@ it("refuses a file that is damaged at any byte before that, and leaves it as it 
   const [whose, wal] = [{ dir: folder.path, member: "main" }, join(folder.path, "wal")];
   const { start, end, file } = await afterTwoWrites(folder.path);
   const flipped = (at: number) => file.subarray(0, end).map((byte, place) => (place === at ? byte ^ 1 : byte));
-  for (let at = 0; at < start; at++) await expect(lengthOf(flipped(at))).rejects.toThrow("is damaged at byte");
+  // The first block's fourth byte is the file's format.
+  for (let at = 0; at < start; at++)
+    await expect(lengthOf(flipped(at))).rejects.toThrow(at === 3 ? "has format 3" : "is damaged at byte");
   for (const [bytes, reason] of [
     [flipped(start - 1), "damaged"],
     [Buffer.alloc(0), "damaged"],
-    [Buffer.from("FTW\x02"), "tooNew"],
+    [Buffer.from("FTW\x03"), "tooNew"],
   ] as const) {
     writeFileSync(wal, bytes);
     await expect(during(whose, get)).rejects.toMatchObject({ reason });

@@ -2,11 +2,10 @@
 import { expect, it } from "vitest";
 import { LogTables } from "../../../machines/log/log-tables.js";
 import { SteadyMap } from "../../../machines/state/steady-map.js";
-import type { SweepRest, TaskAnswer, TaskRequest, TasksOptions } from "../../../machines/tasks/requests.js";
+import type { TaskAnswer, TaskRequest, TasksOptions } from "../../../machines/tasks/requests.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
 import { createTasks } from "../../../machines/tasks/tasks.js";
-
-type Swept = Extract<TaskAnswer, { type: "task.swept" }>;
+import type { AnswerTo } from "../../../src/tasks/client/board-line.js";
 
 /** A queue on a log's real tables, which counts how many rows it reads. */
 class Queue {
@@ -55,16 +54,19 @@ class Queue {
       this.ask({ type: "task.create", task: { id: `${type} ${index}`, type } });
   }
 
-  /** Decides two tasks at a time, and calls `between` with the next one. Returns how many it has handled. */
+  /** Decides two tasks at a time, and calls `between` with the next one after the first step. Returns how many it has handled. */
   sweep(action: "cancel" | "redrive", taskType: string, between = (_next: string): void => {}): number {
     const state: TaskState | null = action === "cancel" ? null : "cancelled";
-    let [total, rest] = [0, null as SweepRest | null];
-    do {
-      const request = { type: "task.sweep", action, filter: { state, taskType }, rest, limit: 2, reason: "" } as const;
-      const answer = this.ask(request) as Swept;
-      [total, rest] = [total + answer.count, answer.rest];
-      if (rest?.next !== undefined) between(rest.next[0]);
-    } while (rest !== null);
+    const call = { action, filter: { state, taskType }, limit: 2, reason: "" } as const;
+    const first = this.ask({ type: "task.sweep", ...call }) as AnswerTo<"task.swept" | "bulk.begun">;
+    if (first.type === "task.swept") return first.count;
+    if (first.rest?.next !== undefined) between(first.rest.next[0]);
+    const { ids, untilMs } = this.ask({ type: "bulk.select", ...call, rest: first.rest }) as AnswerTo<"bulk.selected">;
+    let total = first.count;
+    for (let from = 0; from < ids.length; from += call.limit) {
+      const step = { type: "bulk.apply", ...call, ids: ids.slice(from, from + call.limit), untilMs } as const;
+      total += (this.ask(step) as AnswerTo<"bulk.applied">).count;
+    }
     return total;
   }
 }
@@ -82,7 +84,7 @@ it.for(["cancel", "redrive"] as const)("a bulk %s reads each row a few times, al
 it("a bulk cancel goes on when its next task has been deleted", () => {
   const queue = new Queue({ endedMax: 0 });
   queue.create("mail", 9);
-  expect(queue.sweep("cancel", "mail", (id) => void queue.ask({ type: "task.resolve", id }))).toBe(6);
+  expect(queue.sweep("cancel", "mail", (id) => void queue.ask({ type: "task.resolve", id }))).toBe(8);
   expect(queue.sweep("cancel", "mail")).toBe(0);
 });
 
@@ -90,12 +92,9 @@ it("a bulk retry skips no task when its next one has ended again", () => {
   const queue = new Queue();
   queue.create("mail", 7);
   queue.sweep("cancel", "mail");
-  let isMoved = false;
-  const moveOnce = (id: string): void => {
-    if (isMoved) return;
-    isMoved = true;
+  const move = (id: string): void => {
     queue.ask({ type: "task.redrive", id });
     queue.ask({ type: "task.cancel", id, reason: "" });
   };
-  expect(queue.sweep("redrive", "mail", moveOnce)).toBe(7);
+  expect(queue.sweep("redrive", "mail", move)).toBe(7);
 });

@@ -153,7 +153,6 @@ describe("the reserve above tasksMax", () => {
         type: "task.sweep",
         action: "cancel",
         filter: { state: null, taskType },
-        rest: null,
         limit: 99,
         reason: "",
       });
@@ -164,7 +163,7 @@ describe("the reserve above tasksMax", () => {
     expect(board.rows("unfinished")).toEqual([]);
   });
 
-  test("applies to a queue that an older root has filled", () => {
+  test("applies to a queue that release 0.1.0 has filled", () => {
     const board = new TaskBoard({ tasksMax: 40 });
     accepted(board, "t");
     for (const [key] of board.rows("unfinished")) board.tables.apply({ table: "unfinished", key, value: undefined });

@@ -59,7 +59,7 @@ describe("times", () => {
     board.create("1", { runMs: 50 });
     const [token = 0] = tokens(board);
     board.pass(50);
-    expect(board.told("a")).toEqual([{ type: "task.overdue", token }]);
+    expect(board.told("a")).toEqual([]);
     expect(board.see("1")).toBe("running a");
     board.ask("a", { type: "task.overdue", token });
     expect(board.told("a")).toMatchObject([{ type: "task.revoked", token }]);

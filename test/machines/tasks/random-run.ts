@@ -205,7 +205,7 @@ export class RandomRun {
     const id = this.#pick(board.stands, place)?.[0];
     if (id === undefined) return;
     const hasEnded = board.view.end(id) !== undefined;
-    const answer = board.ask("boss", { type: "task.delete", task: id, id: "", reason: "" });
+    const answer = board.ask("boss", { type: "task.delete", task: id, reason: "" });
     same(
       [answer, board.view.has(id)],
       hasEnded ? [{ type: "task.deleted", existed: true }, false] : ["NOT_ENDED", true],

@@ -70,7 +70,7 @@ it("endedMax is reported when it deletes a task before its time", () => {
   expect(board.ask("", { type: "task.health" })).toMatchObject({ health: { retentionCuts: [{ bound: "endedMax" }] } });
 });
 
-it("an id that an older root has reused hides the archived task", () => {
+it("an id that release 0.1.0 has reused hides the archived task", () => {
   const board = withDead({ endedMax: 1 }, "x", "y");
   board.tables.apply({ table: "tasks", key: "x", value: ["t", { delayMs: DAY_MS }, null, "boss", board.nowMs, null] });
   expect(board.describe("x")).toMatchObject({ state: "delayed", failures: [] });

@@ -30,7 +30,7 @@ it.each<Partial<Assignment>>([
   { meta: {} },
   { queuedMs: 0 },
 ])("an assignment with %j", (more) => {
-  const assignment = { worker: "a", token: 7, id: "one", type: "t", attempt: 1, ...more };
+  const assignment = { worker: "a", token: 7, id: "one", type: "t", attempt: 1, attemptsMax: 3, createdMs: 5, ...more };
   expect(fullAssignment(shortAssignment(assignment))).toEqual(assignment);
 });
 

@@ -5,7 +5,7 @@ import type { TaskState } from "../../../machines/tasks/task.js";
 import { TaskBoard } from "./kit.js";
 
 function retryAll(board: TaskBoard, state: TaskState): unknown {
-  const request = { type: "task.sweep", action: "redrive", rest: null, limit: 100, reason: "" } as const;
+  const request = { type: "task.sweep", action: "redrive", limit: 100, reason: "" } as const;
   return board.ask("boss", { ...request, filter: { state } });
 }
 
@@ -77,7 +77,7 @@ describe.for<readonly [string, Partial<TaskWish>]>([
   it.for([
     ["old", "new"],
     ["new", "old"],
-  ])("of dead tasks that an older root left unmarked, the newest runs after retries of %s and %s", (ids) => {
+  ])("of dead tasks that release 0.1.0 left unmarked, the newest runs after retries of %s and %s", (ids) => {
     const { board, create, token } = running();
     const forgetLatest = (): void => {
       for (const [key] of board.rows("latest ended")) board.tables.apply({ table: "latest ended", key });

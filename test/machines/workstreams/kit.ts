@@ -23,7 +23,12 @@ export class GroupHost extends LogHost<WorkstreamRequest, WorkstreamAnswer, Work
     super(createWorkstreams({ eventsMax: 20, ...limits }));
     const streams = toStreamWishes(options.streams ?? []);
     this.say("clerk", "worker.attend", { types: streams.map(({ type }) => type) });
-    this.group = this.say("boss", "group.open", { name: "g", settings: resolveGroupOptions(options), streams }).id;
+    this.group = this.say("boss", "group.open", {
+      name: "g",
+      settings: resolveGroupOptions(options),
+      streams,
+      hasDefaultRetries: options.retriesMax === undefined,
+    }).id;
   }
 
   say<Type extends RequestType>(lease: string, type: Type, fields: FieldsOf<Type> & object): AnswerTo<Type> {

@@ -35,7 +35,12 @@ function endedBy(ending: keyof typeof ENDINGS, limits?: WorkstreamsOptions): Gro
 const namesAt = (host: GroupHost) => host.say("", "group.list", {}).map(({ name }) => name);
 
 function open(host: GroupHost, name: string, streams = toStreamWishes(OPTIONS.streams)) {
-  return host.say("boss", "group.open", { name, settings: resolveGroupOptions(OPTIONS), streams });
+  return host.say("boss", "group.open", {
+    name,
+    settings: resolveGroupOptions(OPTIONS),
+    streams,
+    hasDefaultRetries: true,
+  });
 }
 
 it.each<[keyof typeof ENDINGS, WorkstreamsOptions, number]>([

@@ -94,7 +94,7 @@ test("passwords in URLs and the details of errors do not reach the page", async 
       });
     },
   });
-  const { id, result } = await tasks(shop).create({ type: "sync", attempts: 1 });
+  const { id, result } = await tasks(shop).create({ type: "sync", retry: { maxAttempts: 1 } });
   await result.catch(() => {});
   for (const [read, params] of [
     ["task", { id }],

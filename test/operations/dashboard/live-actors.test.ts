@@ -8,7 +8,6 @@ import { dashboard, type DashboardOptions } from "../../../src/dashboard.js";
 import { Inspection, type InspectionPlan } from "../../../src/operations/dashboard/inspector/inspection.js";
 import { recorder } from "../../app/shop.js";
 import { runCli } from "../../cli/run-cli.js";
-import { loadRelease, PREVIOUS } from "../../compat/releases.js";
 import { eventually } from "../../support/eventually.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
@@ -209,27 +208,13 @@ describe("live actors", () => {
     expect((await cli(["members", "guest", `a/${MARKUP}`])).stdout).toMatch(/g-31 +\{"name":"Ada"/);
   });
 
-  test("the command shows rooms under a root of the previous release, and no meta without revealPayloads", async () => {
-    const previous = await loadRelease(PREVIOUS);
-    await using old = await previous.startApp({
-      name: "grid",
-      storage: postgres.connectionString,
-      schema: "mixed",
-      failoverMs: 60_000,
-    });
-    await old.live.of(previous.liveKind("charger", createMachine({}))).start("old");
-    await using app = await startApp(optionsOf("mixed"));
+  test("the command shows rooms, and no meta without revealPayloads", async () => {
+    await using app = await startApp(optionsOf("discreet"));
     const here = await app.live.of(charger).start("new");
-    expect(JSON.parse((await cli(["rooms", "charger", "--json"], 0, "mixed")).stdout)).toEqual([]);
+    expect(JSON.parse((await cli(["rooms", "charger", "--json"], 0, "discreet")).stdout)).toEqual([]);
     await here.join(ESCAPES, "secret");
-    const { stdout } = await cli(["rooms", "charger"], 0, "mixed");
+    const { stdout } = await cli(["rooms", "charger"], 0, "discreet");
     expect(stdout).toMatch(/^ROOM +MEMBERS\n\P{Cc}+ 1\n$/u);
-    expect((await cli(["members", "charger", ESCAPES], 0, "mixed")).stdout).toMatch(/^MEMBER +META\nnew +-\n$/);
-  });
-
-  test("a replica of 0.2.0 does not hide the live actors of the others", async () => {
-    const previous = (await loadRelease("ffb50437")) as unknown as { startApp: typeof startApp };
-    await using _ = await previous.startApp({ ...optionsOf("grid"), canBeRoot: false });
-    expect((await cli(["kinds"])).stdout).toMatch(/charger +2 +35/);
+    expect((await cli(["members", "charger", ESCAPES], 0, "discreet")).stdout).toMatch(/^MEMBER +META\nnew +-\n$/);
   });
 });

@@ -121,7 +121,12 @@ test("a dead task shows its failures and hides its secrets, and is retried", asy
   const charge = () => (failures-- > 0 ? Promise.reject(new Error("the bank does not answer")) : "charged");
   await tasks(at("billing.cards")).work({ charge });
   const input = { order: 4711, cents: 12_900, login: { user: "shop", password: "hunter2" } };
-  const { result } = await tasks(at("orders")).create({ id: "charge-4711", type: "charge", input, backoffMs: 1 });
+  const { result } = await tasks(at("orders")).create({
+    id: "charge-4711",
+    type: "charge",
+    input,
+    retry: { initialDelayMs: 1 },
+  });
   await expect(result).rejects.toThrow("the bank");
   await stage.open("tasks?state=dead");
   await stage.sees(/state: dead.*charge-4711/s);

@@ -17,7 +17,8 @@ import { LIMIT_MAX } from "../../../src/operations/observe/params.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { schedules } from "../../../src/services.js";
 import { testApp } from "../../../src/testing/index.js";
-import { sequential, storeState, workflows } from "../../../src/workflows.js";
+import { sequential, workflows } from "../../../src/workflows.js";
+import { storeState } from "../../../src/workflows/state/store-state.js";
 import { recorder } from "../../app/shop.js";
 import { hostedTree } from "../../coordination/kit.js";
 

@@ -72,7 +72,7 @@ test("a fan-out is one activity, which tells of a target that failed", async () 
 test("each attempt at a task has its own wait and end, also when it is claimed by hand", async () => {
   const { telemetry, heard } = listener();
   const { world, shop, a } = await measuredTree(telemetry);
-  await world.settle(tasks(shop).create({ type: "job", delayMs: 1_000, backoffMs: 500 }));
+  await world.settle(tasks(shop).create({ type: "job", delayMs: 1_000, retry: { initialDelayMs: 500 } }));
   await world.run(3_000);
   const worker = await world.settle(tasks(a).work({}, { types: ["job"] }));
   await world.settle((await world.settle(worker.next())).fail(new Error("no paper")));

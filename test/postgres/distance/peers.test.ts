@@ -8,12 +8,10 @@ import { stores } from "../../../src/coordination/store/store.js";
 import { createNode, memoryLog, memoryTransport } from "../../../src/index.js";
 import { postgresTransport } from "../../../src/postgres.js";
 import { hosting } from "../../../src/services.js";
-import { WORKFLOW_LEDGER } from "../../../src/workflows/state/postgres-schema.js";
 import { postgresState } from "../../../src/workflows/state/postgres-state.js";
 import type { Peer } from "../../../src/workflows/state/state-manager.js";
 import { StoreSurvey } from "../../../src/workflows/state/store-survey.js";
 import { counter } from "../../app/shop.js";
-import { loadRelease, PREVIOUS } from "../../compat/releases.js";
 import { eventually } from "../../support/eventually.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
 import { countedPool } from "../counted-pool.js";
@@ -40,14 +38,11 @@ it("a repeated survey carries no executors in either direction", async () => {
   expect(relay.bytesFromServer + relay.bytesToServer - before).toBeLessThan(JSON.stringify(types).length);
 });
 
-/** A peer of 0.5.0 (d39edd44) stores no digest. */
-const RELEASES = ["current", PREVIOUS, "d39edd44"];
-
-it.each(RELEASES)("a survey sees a peer of the release %s join, change and expire", async (name) => {
+it("a survey sees a peer join, change and expire", async () => {
   const { pool } = countedPool(server.connectionString);
-  const options = { pool, schema: `beside_${name}`, leaseMs };
+  const options = { pool, schema: "beside", leaseMs };
   await using state = postgresState(options);
-  await using other = (await loadRelease(name)).postgresState(options);
+  await using other = postgresState(options);
   const expectOthers = async (...others: readonly Peer[]): Promise<void> => {
     for (let n = 0; n < 2; n++) expect((await state.survey(own, 0)).peers).toEqual([own, ...others]);
   };
@@ -71,18 +66,6 @@ it.each([
   await pool.query(damage);
   await state.survey(own, 0);
   expect(await state.peers()).toEqual([own]);
-});
-
-it("surveys go on after a restore has brought back the function of 0.5.0", async () => {
-  const { pool } = countedPool(server.connectionString);
-  await using state = postgresState({ pool, schema: "restored", leaseMs });
-  await state.survey(own, 0);
-  const [, definition] = WORKFLOW_LEDGER.migrations[1]?.sql("restored").split("create function") ?? [];
-  await pool.query(`create or replace function ${definition}`);
-  await expect(state.survey(own, 0)).rejects.toMatchObject({ code: "STATE_UNAVAILABLE" });
-  expect(await state.peers()).toEqual([own]);
-  await state.survey(peer("other"), 0);
-  for (let n = 0; n < 2; n++) expect((await state.survey(own, 0)).peers).toEqual([own, peer("other")]);
 });
 
 it("a survey of an unchanged store reads no other peer", async () => {

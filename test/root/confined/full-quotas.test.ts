@@ -122,7 +122,8 @@ test.for([
   const { world, hq, leeds } = await confinedTree({ itemsMax: 1 });
   const sale = (): Promise<never> => (state === "runs" ? forever() : Promise.reject(new Error("declined")));
   await world.settle(tasks(hq).work({ sale }));
-  const create = (): Promise<unknown> => tasks(leeds).create({ type: "sale", backoffMs: 60_000, ...terms });
+  const create = (): Promise<unknown> =>
+    tasks(leeds).create({ type: "sale", retry: { initialDelayMs: 60_000 }, ...terms });
   await world.settle(create());
   await world.run(1_000);
   expect(await verdictOf(world, create())).toBe(verdict);

@@ -228,7 +228,13 @@ describe("leases", () => {
     const { name: lease } = await clientOf(york).lease();
     world.kill(york);
     for (let ms = 0; ms < 2 * LEASE_MS; ms += 1_000) {
-      const renewal = leeds.request(hostContract.renew, { lease, told: 0, seen: [0, 0], wantedMs: 0 });
+      const renewal = leeds.request(hostContract.renew, {
+        lease,
+        told: 0,
+        seen: [0, 0],
+        wantedMs: 0,
+        attachedBytesMax: 0,
+      });
       expect(await world.settle(renewal)).toMatchObject({ status: "gone" });
       await world.run(1_000);
     }

@@ -14,7 +14,7 @@ export async function sendUndecodableValues(tree: Tree): Promise<void> {
   const worker = `${faultyPath}#raw`;
   const sendInput = async (): Promise<void> => {
     const task = { id: "sites/leeds/undecodable", type: "sale", input: UNDECODABLE, attemptsMax: 1 };
-    await raw.propose("tasks", [{ type: "task.add", task }]);
+    await raw.propose("tasks", [{ type: "task.create", task }]);
     await settle(queue.result(task.id));
   };
   const sendMetadata = async (): Promise<void> => {

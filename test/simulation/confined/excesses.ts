@@ -67,7 +67,10 @@ function kindsOf(tree: Tree): Readonly<Record<string, Kind>> {
     },
     tasks: {
       service: "tasks",
-      add: (id, input) => ({ type: "task.add", task: { id, type: "report/leeds", input: packValue("input", input) } }),
+      add: (id, input) => ({
+        type: "task.create",
+        task: { id, type: "report/leeds", input: packValue("input", input) },
+      }),
       join: batch,
       sizes: async () => {
         const waiting = await tasks(tree.root.node).list({ type: "report/leeds", state: "waiting" });

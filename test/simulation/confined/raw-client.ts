@@ -45,7 +45,9 @@ export class RawClient {
   }
 
   renew(lease = this.lease, told = 0): Promise<Reply> {
-    return replyTo(this.#node.request(hostContract.renew, { lease, told, seen: [0, 0], wantedMs: 0 }));
+    return replyTo(
+      this.#node.request(hostContract.renew, { lease, told, seen: [0, 0], wantedMs: 0, attachedBytesMax: 0 }),
+    );
   }
 
   leave(lease = this.lease): Promise<Reply> {

@@ -46,7 +46,7 @@ const WORKER = {
 };
 
 const CARRIERS: Readonly<Record<string, (value: unknown, token: number) => object>> = {
-  input: (input) => ({ type: "task.add", task: { id: "own", type: "sale", input } }),
+  input: (input) => ({ type: "task.create", task: { id: "own", type: "sale", input } }),
   metadata: (metadata) => ({ ...WORKER, metadata }),
   progress: (progress, token) => ({ type: "task.progress", token, progress }),
   result: (result, token) => ({ type: "task.complete", token, result }),

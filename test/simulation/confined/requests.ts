@@ -217,8 +217,6 @@ function taskTable(
     "worker.block": () => [{ worker: anyWorker(), ...blocker }, "harmless"],
     "worker.doubted": () => [{}, "harmless"],
     "task.create": creation,
-    "task.add": creation,
-    "task.submit": creation,
     "task.follow": () => reading({}),
     "task.describe": () => reading(dice.pick([{}, { withCheckpoints: true }])),
     "task.read": () => reading({ what: dice.pick(["input", "result"]) }),
@@ -228,7 +226,7 @@ function taskTable(
     "task.cancel": () => [{ id: anyTask(), ...SIGNED }, "forbidden"],
     "task.resolve": () => [{ id: anyTask(), result: 1 }, "forbidden"],
     "task.redrive": () => [{ id: anyTask(), force: true }, "forbidden"],
-    "task.delete": () => [{ task: anyTask(), id: "", ...SIGNED }, "forbidden"],
+    "task.delete": () => [{ task: anyTask(), ...SIGNED }, "forbidden"],
     "task.find": () => [{ key: "region/a" }, "forbidden"],
     "task.started": () => [claim, "harmless"],
     "task.share": () => [claim, "harmless"],
@@ -334,7 +332,6 @@ function ungrantable({
   const declared = { ...named, spec: SPEC, isPaused: false };
   const schedules: Fields<ScheduleRequest> = {
     "schedule.declare": declared,
-    "schedule.submit": declared,
     "schedule.apply": { ...declared, mode: "start" },
     "schedule.pause": named,
     "schedule.resume": named,

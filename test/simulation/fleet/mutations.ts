@@ -46,7 +46,7 @@ export const FLEET_MUTATIONS: readonly Mutation[] = [
   }),
   known("unchanged-document-sent", "an unchanged document is sent again", {
     file: "src/tree/node/routing/child-documents.ts",
-    find: "!link.takesUnchanged ||",
+    find: "link.channel?.isFullPeer !== true ||",
     replace: "true ||",
   }),
   known("unchanged-version-withheld", "a child whose document is unchanged never learns the new version", {

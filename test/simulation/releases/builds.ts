@@ -12,10 +12,7 @@ const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 export const CURRENT = "current";
 
 export type Library = Release & {
-  /**
-   * Lets the nodes on a simulated transport have local sessions. Releases before 0.11.0 have none, and the simulator
-   * itself does this for this checkout's `dist`.
-   */
+  /** Lets the nodes on a simulated transport have local sessions. The simulator itself does this for this checkout's `dist`. */
   readonly markAsOwn?: (transport: Transport) => void;
 };
 

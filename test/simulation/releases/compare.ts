@@ -7,9 +7,9 @@
  * An error that a build does not catch would end a real process. It ends the run, whose timing then has no measures.
  */
 import type { Build } from "./builds.js";
-import { intendedChangeFor } from "./intended-changes.js";
+import { INTENDED_CHANGES, intendedChangeFor } from "./intended-changes.js";
 import type { Measure, Measures } from "./measures.js";
-import { canRun, drawPrograms, type Program, runProgram } from "./programs/program.js";
+import { drawPrograms, type Program, runProgram } from "./programs/program.js";
 import { mean, type Pair, verdictOf } from "./verdict.js";
 
 export interface Builds {
@@ -50,13 +50,9 @@ const ROUNDS = [6, 12, 24];
 /** Above the last round, so that no two seeds share a timing. */
 const TIMINGS_PER_SEED = 100;
 
-/** Leaves out a program whose API one of the builds lacks. */
 export async function compareSeed(builds: Builds, seed: number): Promise<Comparison[]> {
   const comparisons: Comparison[] = [];
-  for (const program of drawPrograms(seed)) {
-    if (canRun(builds.older, program) && canRun(builds.newer, program))
-      comparisons.push(await compareProgram(builds, seed, program));
-  }
+  for (const program of drawPrograms(seed)) comparisons.push(await compareProgram(builds, seed, program));
   return comparisons;
 }
 
@@ -111,7 +107,8 @@ function findingOf(
   if (verdict !== "loss")
     return { measure: name, outcome: verdict === "no loss" ? "noise" : verdict, pairs, reason: null };
   const meansOf = (measure: string): Pair => meanPair(pairsOf(measure, reruns));
-  const reason = intendedChangeFor(builds.older.name, { program, measure: name, meansOf })?.what ?? null;
+  const loss = { program, measure: name, meansOf };
+  const reason = intendedChangeFor(INTENDED_CHANGES, builds.older.name, loss)?.what ?? null;
   return { measure: name, outcome: reason === null ? "loss" : "intended", pairs, reason };
 }
 

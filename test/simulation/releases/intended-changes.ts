@@ -20,39 +20,13 @@ export interface IntendedChange {
   readonly explains: (loss: Loss) => boolean;
 }
 
-const RELEASE_0_7_0 = "e67a37e7";
+/** Empty this list when the previous release changes. */
+export const INTENDED_CHANGES: readonly IntendedChange[] = [];
 
-export const INTENDED_CHANGES: readonly IntendedChange[] = [
-  {
-    what: "ended runs give way to the checkpoints of tasks that could not complete",
-    after: RELEASE_0_7_0,
-    explains: ({ program, measure, meansOf }) =>
-      program.kind === "work" &&
-      program.storeBytesMax !== null &&
-      ["kept runs", "repeated run steps"].includes(measure) &&
-      hasFallen(meansOf("kept runs")) &&
-      hasRisen(meansOf("completed tasks")),
-  },
-  {
-    what: "a stop overtakes a backlog of calls that made it late",
-    after: RELEASE_0_7_0,
-    explains: ({ program, measure, meansOf }) =>
-      program.kind === "stops" &&
-      program.conditions.slowLink !== null &&
-      ["answers", "completed handlers"].includes(measure) &&
-      hasRisen(meansOf("stop hooks in time")),
-  },
-];
-
-export function intendedChangeFor(olderRelease: string, loss: Loss): IntendedChange | undefined {
-  return INTENDED_CHANGES.find(({ after, explains }) => after === olderRelease && explains(loss));
-}
-
-/** By over a tenth, as a loss must. */
-function hasRisen({ older, newer }: Pair): boolean {
-  return newer > 1.1 * older;
-}
-
-function hasFallen({ older, newer }: Pair): boolean {
-  return newer < 0.9 * older;
+export function intendedChangeFor(
+  changes: readonly IntendedChange[],
+  olderRelease: string,
+  loss: Loss,
+): IntendedChange | undefined {
+  return changes.find(({ after, explains }) => after === olderRelease && explains(loss));
 }

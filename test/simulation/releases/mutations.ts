@@ -83,6 +83,26 @@ export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
     find: "this.#unsent.splice(0)",
     replace: "this.#unsent.splice(0).slice(0, 200)",
   }),
+  known("stop-skips-hooks", "a stop calls no stop hook", ["stops", "stop hooks in time"], {
+    file: "src/tree/node/core/hooks.ts",
+    find: "await this.#close(next); // HK1",
+    replace: "void next;",
+  }),
+  known("ended-runs-deleted", "the store keeps only one ended run", ["work", "kept runs"], {
+    file: "src/workflows/state/store-state.ts",
+    find: "{ endedMax: 1_000 }",
+    replace: "{ endedMax: 1 }",
+  }),
+  known("actor-calls-not-batched", "a caller sends an actor one event at a time", ["actors", "answers"], {
+    file: "src/actors/cluster/calls/actor-calls.ts",
+    find: "const BATCH_MAX = 128;",
+    replace: "const BATCH_MAX = 1;",
+  }),
+  known("orphan-never-pauses", "onOrphaned: pause has no effect", ["sites", "documents in the replaced process"], {
+    file: "src/tree/node/heartbeat/lease-chain.ts",
+    find: "headPolicy: head.core.options.onOrphaned",
+    replace: 'headPolicy: "continue"',
+  }),
   known("release-overtakes-put", "a write leaves after a later release of a lock", ["locks", "lost updates"], {
     file: "src/coordination/store/store.ts",
     find: "const options = { until, answerBytes: answerBytesOf(request) };",

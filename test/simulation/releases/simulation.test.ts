@@ -25,8 +25,3 @@ test.each(SEEDS)("the programs of seed %i have equal results when a build is com
     expect(findings).toEqual([]);
   }
 });
-
-test("a program is left out if a release lacks its API", async () => {
-  const comparisons = await compareSeed({ older: await loadBuild("cc7d8752"), newer: builds.newer }, 13);
-  expect(comparisons.map(({ program }) => program.kind)).toEqual(["actors", "sites"]);
-});

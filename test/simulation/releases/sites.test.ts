@@ -35,8 +35,9 @@ test.each([CURRENT, PREVIOUS])("the build %s has local sessions, which outlast a
   expect(measures["answers"]?.count).toBe(10);
 });
 
-test("the same outage stops the calls of 0.10.0, which has no local sessions", async () => {
-  const measures = await runProgram(await loadBuild("b4eaf577"), IN_AN_OUTAGE, 1);
+test("the same outage stops the calls of a packed release whose transports are not marked as its own", async () => {
+  const { api } = await loadBuild(PREVIOUS);
+  const measures = await runProgram({ name: "unmarked", api: { ...api, markAsOwn: () => {} } }, IN_AN_OUTAGE, 1);
   expect(measures["answers"]?.count).toBe(0);
 });
 

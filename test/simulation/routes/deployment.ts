@@ -13,12 +13,11 @@ import {
 import type { SimulatedHost } from "../../../src/testing/world/simulated-host.js";
 import type { Here, SimulatedWorld } from "../../../src/testing/world/simulated-world.js";
 import type { History } from "./history.js";
-import { OLD_RELEASE } from "./old-release.js";
 import { type CallerName, type Dice, hasRule, type Hop, REQUEST_TIMEOUT_MS, type Setup, wayOf } from "./setup.js";
 import type { Wire } from "./wire.js";
 
-/** `serial` runs one handler at a time. `narrow` also has a queue of one. `failing` throws. `old` speaks protocol 2. */
-export type MemberKind = "plain" | "serial" | "narrow" | "failing" | "old";
+/** `serial` runs one handler at a time. `narrow` also has a queue of one. `failing` throws. */
+export type MemberKind = "plain" | "serial" | "narrow" | "failing";
 
 export interface Process {
   readonly name: string;
@@ -40,8 +39,6 @@ export interface DeploymentPort {
   readonly wire: Wire;
 }
 
-/** The old release runs a call twice if it has forgotten the outcome when the call is sent again in a new session. */
-const OLD_LIMITS = { outcomesMax: 10_000 };
 const OPERATOR = { by: "simulator" };
 
 export class Deployment {
@@ -84,10 +81,9 @@ export class Deployment {
       ...(kind === "narrow" && { queueMax: 1 }),
     };
     const member: Process = this.#launch(id, (here) =>
-      (kind === "old" ? OLD_RELEASE.createNode : createNode)({
+      createNode({
         ...this.#common(here),
         ...limits,
-        ...(kind === "old" && OLD_LIMITS),
         path: `${this.#port.setup.pool}.${id}`,
         commands: this.#commands(() => member, kind),
       }),
@@ -146,7 +142,6 @@ export class Deployment {
   #hop(path: Hop, here: Here): Node {
     const { setup, history } = this.#port;
     const hop = setup.hops[path];
-    if (hop.kind === "old") return OLD_RELEASE.createNode({ ...this.#common(here), ...OLD_LIMITS, path });
     const authorize: NodeOptions["authorize"] = ({ caller, name }) => {
       const isAllowed = !this.denied.has(`${path} ${name}`);
       history.authorized(path, caller, name, isAllowed);

@@ -4,7 +4,7 @@ import type { Deployment, DeploymentPort, MemberKind, Process } from "./deployme
 import { type CallerName, CALLERS, type Hop } from "./setup.js";
 
 const CALM_KINDS: readonly MemberKind[] = ["plain", "plain", "serial"];
-const ALL_KINDS: readonly MemberKind[] = [...CALM_KINDS, ...CALM_KINDS, "narrow", "failing", "old"];
+const ALL_KINDS: readonly MemberKind[] = [...CALM_KINDS, ...CALM_KINDS, "narrow", "failing"];
 
 export class Faults {
   deploys = 0;
@@ -21,8 +21,7 @@ export class Faults {
   startMember(): void {
     const { dice, setup } = this.#port;
     if (setup.scenario === "overload") return void this.#deployment.startMember("narrow");
-    const isOld = setup.scenario === "deploys" && dice.chance(0.1);
-    this.#deployment.startMember(isOld ? "old" : dice.pick(setup.scenario === "faults" ? ALL_KINDS : CALM_KINDS));
+    this.#deployment.startMember(dice.pick(setup.scenario === "faults" ? ALL_KINDS : CALM_KINDS));
   }
 
   /** Replaces the oldest member, which does not wait for the new one. */

@@ -25,7 +25,7 @@ export type Invariant =
   | "authorized"
   /** The handler sees the real caller. */
   | "true-caller"
-  /** No call goes direct past an older release or a rule without `authorizeCacheMs`, or with a `commandId`. */
+  /** No call goes direct past a rule without `authorizeCacheMs`, or with a `commandId`. */
   | "stays-in-tree"
   /** A pool that is not direct uses no subject of direct routes, and causes no additional `authorize` call. */
   | "opt-in"

@@ -24,8 +24,8 @@ export const CALLERS: readonly CallerName[] = ["gateway", "api"];
 export const REQUEST_TIMEOUT_MS = 3_000;
 
 export interface HopSetup {
-  /** `cached`: it has an `authorize` rule and `authorizeCacheMs`. `strict`: only the rule. `old`: it speaks protocol 2. */
-  readonly kind: "open" | "cached" | "strict" | "old";
+  /** `cached`: it has an `authorize` rule and `authorizeCacheMs`. `strict`: only the rule. */
+  readonly kind: "open" | "cached" | "strict";
   readonly authorizeCacheMs: number;
 }
 
@@ -59,16 +59,16 @@ export class Dice {
 export function drawSetup(seed: number, dice: Dice): Setup {
   const scenario = seed % 41 === 0 ? "plain" : (SCENARIOS[seed % SCENARIOS.length] ?? "faults");
   const pool = dice.pick(["shop.orders", "shop.orders", "shop.eu.orders"]);
-  const hop = (path: Hop): HopSetup => {
+  const hop = (): HopSetup => {
     const kinds: HopSetup["kind"][] = scenario === "revocation" ? ["cached"] : ["open", "open", "cached", "cached"];
-    if (dice.chance(0.4)) kinds.push("strict", pool === `${path}.orders` ? "strict" : "old");
+    if (dice.chance(0.4)) kinds.push("strict", "strict");
     return { kind: dice.pick(kinds), authorizeCacheMs: dice.pick([3_000, 9_000, 120_000]) };
   };
   return {
     scenario,
     pool,
     api: dice.pick(["shop.api", "shop.api", "shop.eu.api"]),
-    hops: { shop: hop("shop"), "shop.eu": hop("shop.eu") },
+    hops: { shop: hop(), "shop.eu": hop() },
     ticketMs: dice.pick(scenario === "revocation" ? [3_000, 6_000, 60_000] : [6_000, 6_000, 21_000, 60_000]),
     detection: scenario === "faults" ? dice.pick(["patient", "fast"]) : "patient",
     outcomesMax: dice.pick([2, 2, 10_000]),

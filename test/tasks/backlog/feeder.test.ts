@@ -1,11 +1,12 @@
 /** The feeder shares its table between the admission of tasks and the requests of clients. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { NO_CREATOR, NOT_CREATED } from "../../../machines/tasks/backlog/contract.js";
-import type { SweepRest, TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
+import type { TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
 import { termsOf } from "../../../machines/tasks/rows.js";
 import { sleep } from "../../../src/base/async/sleep.js";
 import { TableWriter } from "../../../src/tasks/backlog/table-writer.js";
 import { seededRandom, SimulatedClock } from "../../../src/testing/index.js";
+import { bulkById } from "./simulation/bulk-calls.js";
 import { Roots } from "./simulation/roots.js";
 import { SimulatedTable } from "./simulation/simulated-table.js";
 
@@ -213,11 +214,6 @@ it("cancels in bulk a task that leaves the root for its retry meanwhile", async 
     if (notice.type === "task.assigned") token = notice.assignment.token;
   };
   const roots = new Roots({ clock, random, table, told, breaks: (what) => expect.fail(what) });
-  const cancelOne = async (rest: SweepRest | null): Promise<SweepRest | null> => {
-    const filter = { state: null };
-    const outcome = await roots.send({ type: "task.sweep", action: "cancel", filter, reason: "", limit: 1, rest });
-    return (outcome as { readonly answer: { readonly rest: SweepRest | null } }).answer.rest;
-  };
   let left: unknown;
   const play = async (): Promise<void> => {
     await roots.begin();
@@ -227,9 +223,10 @@ it("cancels in bulk a task that leaves the root for its retry meanwhile", async 
     for (const id of ["d1", "d2"])
       await roots.send({ type: "task.create", task: { id, type: "mail", delayMs: 60_000 } });
     await roots.send({ type: "task.create", task: { id: "newest", type: "print" } });
-    let rest = await cancelOne(null);
-    await roots.send({ type: "task.fail", token, error: { message: "no paper" }, isFinal: false });
-    while (rest !== null) rest = await cancelOne(rest);
+    let failing: Promise<unknown> | undefined;
+    await bulkById(roots, { action: "cancel", filter: { state: null }, reason: "", limit: 1 }, () => {
+      failing ??= roots.send({ type: "task.fail", token, error: { message: "no paper" }, isFinal: false });
+    });
     left = await roots.send({ type: "task.stats" });
   };
   void play();
@@ -252,7 +249,7 @@ it("cancels a committed task while the inbox still has the row of a deleted one 
     for (let round = 0; round < 2; round++) {
       table.insert({ id: "reminder", task: ["mail", null, null, NO_CREATOR, NOT_CREATED, null] })();
       answers.push(await roots.send({ type: "task.cancel", id: "reminder", reason: "" }));
-      await roots.send({ type: "task.delete", task: "reminder", id: "", reason: "" });
+      await roots.send({ type: "task.delete", task: "reminder", reason: "" });
     }
   };
   void play();

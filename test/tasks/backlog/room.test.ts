@@ -179,7 +179,7 @@ it("reports tasks that keep failing while their retries wait in the backlog, unt
   });
   queue.send({ type: "task.cancel", id: "failing 0", reason: "" });
   expect(queue.send({ type: "task.health" })).toMatchObject({ health: { retrying: [{ id: "failing 1", count: 2 }] } });
-  queue.send({ type: "task.sweep", action: "cancel", filter: { state: null }, reason: "", limit: 9, rest: null });
+  queue.send({ type: "task.sweep", action: "cancel", filter: { state: null }, reason: "", limit: 9 });
   expect(queue.isEmpty).toBe(true);
   expect(queue.send({ type: "task.health" })).not.toHaveProperty("health.retrying");
 });

@@ -1,10 +1,6 @@
 /** What a user is told who sets a link up wrongly, or has cancelled too late. */
 import { expect, it } from "vitest";
-import { ROOT_TOO_OLD } from "../../../machines/tasks/refusals.js";
-import { RequestRefusedError } from "../../../src/base/errors.js";
-import { SimulatedClock } from "../../../src/testing/world/simulated-clock.js";
 import { tasks } from "../../../src/services.js";
-import { LinkProblems, type LinkProblemsPort } from "../../../src/tasks/links/link-problems.js";
 import { AT_SITE, SITE, startShop } from "./kit.js";
 
 const WRONG_SITE = { needs: { site: "hq.s11" } };
@@ -18,15 +14,6 @@ it("warns once of a site's own handler for a type in up, also if that is older t
   expect(warnings).toEqual([expect.stringContaining("this site has a handler for sale")]);
   await run(site.relink());
   expect(warnings).toHaveLength(2);
-});
-
-it("advises the upgrade of an old root once", () => {
-  const logged: unknown[] = [];
-  const log = { warn: (fields: { err?: Error }, message: string) => logged.push(message, fields.err?.message) };
-  const core = { log, path: "shop", options: { clock: new SimulatedClock() } };
-  const problems = new LinkProblems({ core, link: SITE, isUp: true } as unknown as LinkProblemsPort);
-  problems.warn("sale", new RequestRefusedError(ROOT_TOO_OLD));
-  expect(logged.join(" ").match(/upgrade/g)).toHaveLength(1);
 });
 
 it.for([

@@ -134,8 +134,9 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug"> & { readonly withinS
     name: "timeout-from-claim",
     bug: "a timeout counts from the claim, also while the task waits at its worker",
     file: "src/tasks/worker/claimed-task.ts",
-    find: "if (this.#port.assignment.runMs === undefined) this.#timeOut(",
-    replace: "this.#timeOut(",
+    find: "port.line.claimOpened();",
+    replace: `port.line.claimOpened();
+      if (port.assignment.runMs !== undefined) this.#limitTime(port.assignment.runMs, port.assignment.runMs);`,
   },
   {
     name: "rate-by-one",

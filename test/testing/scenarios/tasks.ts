@@ -114,18 +114,6 @@ export const TASK_SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "the former names of the timeout and the backoff apply",
-    covers: "TaskOptions.runMs TaskOptions.backoffMs",
-    expected: "dead",
-    setUp: (stage) => ({
-      tasks: { former: ({ signal }) => overrun(stage, signal) },
-      start: async () => {
-        const { id } = await stage.app.tasks.create({ type: "former", runMs: stage.unit, backoffMs: stage.unit });
-        return () => stateOf(stage, id);
-      },
-    }),
-  },
-  {
     name: "a task that is failed by hand returns after the given delay",
     covers: "FailTaskOptions.retryAfterMs",
     expected: [true],

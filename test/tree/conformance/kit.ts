@@ -4,7 +4,6 @@
  */
 import {
   createNode,
-  inProcess,
   type Node,
   type NodeOptions,
   type OwnedChildSpec,
@@ -14,6 +13,7 @@ import {
   type SupervisionEvent,
   type SupervisionOptions,
 } from "../../../src/index.js";
+import { inProcess } from "../../../src/tree/supervision/in-process.js";
 import { World, type WorldNodeOptions } from "../node/kit.js";
 
 export { World } from "../node/kit.js";

@@ -203,9 +203,9 @@ function choicesOf(name: string, known: Knowledge): readonly unknown[] | undefin
     input: [COUNT],
     deadlineMs: [1_000, 0],
     nextInMs: [0, 500],
-    version: [1],
-    versionMin: [1],
-    versionMax: [1],
+    version: [1, 5],
+    versionMin: [1, 5],
+    versionMax: [1, 5],
     minSyncVersion: [0],
     state: [0, 2, 4],
   };

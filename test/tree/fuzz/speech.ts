@@ -19,7 +19,7 @@ const ANY: Readonly<Record<FieldType, unknown>> = {
   origin: null,
 };
 
-const SAID = { treeId: "local", version: 1, versionMin: 1, versionMax: 1, nextInMs: 500, deadlineMs: 3_600_000 };
+const SAID = { treeId: "local", version: 5, versionMin: 1, versionMax: 1, nextInMs: 500, deadlineMs: 3_600_000 };
 
 type Fields = Readonly<Record<string, unknown>>;
 

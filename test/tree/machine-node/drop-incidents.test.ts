@@ -1,7 +1,6 @@
 /** Events that cannot be delivered, as operators see them. */
 import { expect, it } from "vitest";
 import { machineAt, nodeOperations } from "../../../src/index.js";
-import { KEPT_INCIDENTS } from "../../../src/tree/node/operating/node-operations.js";
 import { numbered, puppet, stage } from "./stage.js";
 
 async function leakingSite() {
@@ -17,11 +16,11 @@ async function leakingSite() {
   };
   const leak = (forMs?: number) => tell({ type: "step", to: "hq.nobody", events: numbered(1) }, forMs);
   const incidents = async (kind: string) => {
-    const all = site.call("hq", KEPT_INCIDENTS, { withDrops: true });
+    const all = site.call("hq", nodeOperations.incidents, {});
     await world.run(1_000);
     return (await all).filter((incident) => incident.kind === kind);
   };
-  return { world, site, tell, leak, incidents };
+  return { world, tell, leak, incidents };
 }
 
 it("shows a dropped event at the root, with its sender, type and target", async () => {
@@ -47,12 +46,4 @@ it("keeps 100 drops, which hide no earlier crash from a new root", async () => {
   await world.run(60_000);
   expect(await incidents("drop")).toHaveLength(100);
   expect(await incidents("restart")).toMatchObject([{ path: "hq.site.till" }]);
-});
-
-it("gives no drop to a program, which may know only the public kinds", async () => {
-  const { world, site, leak } = await leakingSite();
-  await leak();
-  const all = site.call("hq", nodeOperations.incidents, {});
-  await world.run(1_000);
-  expect((await all).map(({ kind }) => kind)).toEqual(["root"]);
 });

@@ -39,21 +39,17 @@ describe("node.childFailed", () => {
     expect(events).toEqual([{ type: "node.childFailed", id: "a", error }]);
   });
 
-  it.each([
-    [["node.*"], 0],
-    [["node.child", "*"], 0],
-    [["node.*", "*"], 0],
-    [["node.child.*", "*"], 0],
-    [["node.*", "node.childFailed"], 1],
-    [["*"], 1],
-  ])("reaches a machine that handles %j %i times", async (descriptors, expected) => {
-    let count = 0;
-    const on = Object.fromEntries(descriptors.map((each) => [each, { actions: () => void count++ }]));
-    const machine = createMachine({ invoke: { src: createMachine({ invoke: { src: nodeChildren }, on }) } });
-    const { world } = following({ machine, ...listing({ start: fail, restart: "temporary" }) });
-    await world.run(5_000);
-    expect(count).toBe(expected);
-  });
+  it.each([[["node.*"]], [["node.child", "*"]], [["node.childFailed"]], [["*"]]])(
+    "reaches a machine that handles %j",
+    async (descriptors) => {
+      let count = 0;
+      const on = Object.fromEntries(descriptors.map((each) => [each, { actions: () => void count++ }]));
+      const machine = createMachine({ invoke: { src: createMachine({ invoke: { src: nodeChildren }, on }) } });
+      const { world } = following({ machine, ...listing({ start: fail, restart: "temporary" }) });
+      await world.run(5_000);
+      expect(count).toBe(1);
+    },
+  );
 
   it("comes each time that a child rests whose machine crashes in its first step", async () => {
     const { world, events, heard } = following(listing({ machine: createMachine({ entry: fail }) }));

@@ -1,7 +1,7 @@
 /** When a command may run: while the node does not drain, with the document it needs, with input that is valid. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { describe, expect, test } from "vitest";
-import { type CommandOutcome, type Node, type NodeOptions, validated } from "../../../src/index.js";
+import type { CommandOutcome, Node, NodeOptions } from "../../../src/index.js";
 import { counter, gate, pair, World } from "./kit.js";
 
 describe("drain()", () => {
@@ -95,7 +95,7 @@ describe("minSyncVersion", () => {
   });
 });
 
-describe("validated()", () => {
+describe("a handler with a schema", () => {
   type Validate<Output> = StandardSchemaV1<unknown, Output>["~standard"]["validate"];
 
   function schema<Output>(validate: Validate<Output>): StandardSchemaV1<unknown, Output> {
@@ -110,14 +110,14 @@ describe("validated()", () => {
 
   test("the handler gets the validator's output", async () => {
     const world = new World();
-    const { shop } = await pair(world, { reserve: validated(positive, ({ qty }) => qty * 2) });
+    const { shop } = await pair(world, { reserve: { input: positive, run: ({ qty }: { qty: number }) => qty * 2 } });
     expect(await world.settle(shop.command("a", "reserve", { qty: 2.5 }))).toBe(4);
   });
 
   test("what it refuses did not start", async () => {
     const world = new World();
     const { count, ran } = counter();
-    const { shop } = await pair(world, { reserve: validated(positive, count) });
+    const { shop } = await pair(world, { reserve: { input: positive, run: count } });
     const error = await world.failure(shop.command("a", "reserve", { qty: -1 }));
     expect(error).toMatchObject({
       code: "INVALID_INPUT",
@@ -134,7 +134,7 @@ describe("validated()", () => {
       if (value === "broken") throw new Error("validator is broken");
       return { value: value as string };
     });
-    const { shop } = await pair(world, { hello: validated(slow, (name) => `hello ${name}`) });
+    const { shop } = await pair(world, { hello: { input: slow, run: (name: string) => `hello ${name}` } });
     expect(await world.settle(shop.command("a", "hello", "you"))).toBe("hello you");
     const outcome: CommandOutcome = await world.settle(shop.tryCommand("a", "hello", "broken"));
     expect(outcome).toMatchObject({ status: "failed", error: { message: "hello at shop.a: validator is broken" } });

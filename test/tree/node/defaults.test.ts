@@ -7,7 +7,7 @@ import {
   POOL_DEFAULTS,
   RETRY_DEFAULTS,
   SUPERVISION_DEFAULTS,
-} from "../../../src/index.js";
+} from "../../../src/tree/node/options/defaults.js";
 
 /** What the docstring of an option says behind `@default`, without the separators of numbers. */
 function documented(file: string, holder: string, option: string): string {

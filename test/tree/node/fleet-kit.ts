@@ -12,7 +12,7 @@ export class Fleet {
   readonly #sentBytes = new Map<string, number>();
 
   /** Starts a node in a new process, whose wall clock is ahead by `skewMs`. */
-  node(path: string, options: Options = {}, { skewMs = 0, create = createNode } = {}): Node {
+  node(path: string, options: Options = {}, { skewMs = 0 } = {}): Node {
     const name = `process ${this.#hosts.size}`;
     const node = this.world.process(name, ({ transport, clock, random }) => {
       const publish = transport.publish.bind(transport);
@@ -21,7 +21,7 @@ export class Fleet {
         publish(subject, payload, rest);
       };
       const skewed = { ...clock, wallNow: () => clock.wallNow() + skewMs };
-      return create({ path, transport, clock: skewed, random, logger: "silent", ...options });
+      return createNode({ path, transport, clock: skewed, random, logger: "silent", ...options });
     });
     this.#hosts.set(node, this.world.host(name));
     return node;

@@ -1,12 +1,8 @@
 /** Programs of another make, or of another version, beside real nodes. */
 import { formatEpoch } from "../../../machines/node/epoch.js";
 import { describe, expect, test } from "vitest";
-import type { HandlerContext } from "../../../src/index.js";
-import { decodePayload } from "../../../src/tree/protocol/payload.js";
 import { record, states, World } from "./kit.js";
 import { RawChild, rawFrame, RawParent } from "./raw-peers.js";
-
-const tellCaller = (_: unknown, { caller }: HandlerContext) => ({ caller });
 
 describe("a foreign child", () => {
   async function family(world: World) {
@@ -63,18 +59,20 @@ describe("a foreign child", () => {
     expect(await shop.ended).toBe("shutdown");
   });
 
-  test("that needs a newer version is refused, and told apart in the counts", async () => {
+  test.for([
+    [1, 2],
+    [1, 4],
+    [6, 9],
+  ] as const)("that speaks versions %j is refused, and told apart in the counts", async ([versionMin, versionMax]) => {
     const world = new World();
     const shop = world.node({ path: "shop", children: [{ id: "raw" }] });
     await shop.start();
     const raw = new RawChild(world, "shop.raw");
-    raw.announce(5, 9);
+    raw.announce(versionMin, versionMax);
     await world.run(100);
     expect([raw.session, shop.child("raw")?.link]).toEqual(["", "absent"]);
     expect(shop.status.dropped).toMatchObject({ "protocol version": 1 });
-    expect(shop.health.why).toContain(
-      "it speaks protocol versions 5 to 9, and shop 1 to 4: update fractal-tree at shop",
-    );
+    expect(shop.health.why).toContain(`it speaks wire version ${versionMax}, and shop speaks 5; to upgrade, `);
     // One that also speaks ours is welcome.
     raw.announce(1, 9);
     await world.run(100);
@@ -89,26 +87,13 @@ describe("a foreign parent", () => {
       path: "shop.a",
       concurrency: 1,
       queueMax: 3,
-      commands: { double: (n: number) => n * 2, hang: () => new Promise(() => {}), who: tellCaller },
+      commands: { double: (n: number) => n * 2, hang: () => new Promise(() => {}) },
     });
     raw.probe();
     await world.up(a);
     await world.run(1_000);
     return { raw, a };
   }
-
-  test("of version 1 takes no calls for nodes elsewhere, and does not say who gives a command", async () => {
-    const world = new World();
-    const { raw, a } = await family(world);
-    expect(await world.failure(a.call("shop.b", "double", 2))).toMatchObject({
-      status: "notStarted",
-      message: expect.stringContaining("the parent speaks an older version of the protocol"),
-    });
-    raw.command("a", "id-1", "who", null);
-    await world.run(100);
-    const answer = raw.received.find(({ key }) => key === "10.0");
-    expect(decodePayload(answer?.fields[1] as Uint8Array, "result")).toEqual({ caller: null });
-  });
 
   // A rival root had fenced the children of the one that it outranked, and died. Its word came ten seconds later, and ended
   // a child that had long obeyed the only parent there was.
@@ -172,7 +157,7 @@ describe("a foreign parent", () => {
     expect(raw.received.filter(({ key }) => key === "6.1" || key === "10.1").length).toBeGreaterThanOrEqual(2);
   });
 
-  test("that speaks a newer version only is not obeyed", async () => {
+  test.for([1, 4, 6])("that offers version %i is not obeyed", async (other) => {
     const world = new World();
     const a = world.node({ path: "shop.a" });
     await a.start();
@@ -183,10 +168,10 @@ describe("a foreign parent", () => {
       const grant = ["local", "raw", [5], childBoot, attempt, "s", [5, 1], version, "cast", 0, 10_000, 800, 0, false];
       return rawFrame({ messages: [[1, 1, 0, ...grant]] });
     };
-    world.broker.publish("ft.local.down.shop.a", offer(5));
+    world.broker.publish("ft.local.down.shop.a", offer(other));
     await world.run(10);
     expect([a.state, a.status.dropped]).toEqual(["DISCONNECTED", { "protocol version": 1 }]);
-    world.broker.publish("ft.local.down.shop.a", offer(1));
+    world.broker.publish("ft.local.down.shop.a", offer(5));
     await world.run(10);
     expect(a.state).toBe("SYNCHRONIZED");
   });

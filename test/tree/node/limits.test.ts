@@ -154,7 +154,7 @@ describe("queues", () => {
     void shop.tryCommand("a", "hold");
     await world.run(10);
     const stopped = child.stop({ timeoutMs: 20_000 });
-    const retry = { attemptsMax: 100, baseMs: 4_000 };
+    const retry = { maxAttempts: 100, initialDelayMs: 4_000 };
     const call = (n: number) => shop.command("a", "note", n, { idempotent: true, retry });
     const answers: Promise<unknown>[] = [];
     for (let n = 0; n < 20; n++) {

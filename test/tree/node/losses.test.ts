@@ -179,11 +179,11 @@ describe("lost executors", () => {
     expect(await world.settle(answer, 15_000)).toMatchObject({ status: "unknown", error: { code: "EXECUTOR_LOST" } });
   });
 
-  test("retries end after attemptsMax", async () => {
+  test("retries end after maxAttempts", async () => {
     const world = new World();
     const { shop, child } = await pair(world, { work: () => "never" });
     await world.settle(child.drain());
-    const options = { idempotent: true, retry: { attemptsMax: 3, baseMs: 10, maxMs: 100 } };
+    const options = { idempotent: true, retry: { maxAttempts: 3, initialDelayMs: 10, maxDelayMs: 100 } };
     const outcome = await world.settle(shop.tryCommand("a", "work", {}, options));
     expect(outcome).toMatchObject({ status: "notStarted", attempts: 3, error: { code: "DRAINING" } });
     expect(outcome.durationMs).toBeGreaterThanOrEqual(20);

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { contract, nodeOperations, operation } from "../../../src/index.js";
-import type { KeptIncident } from "../../../src/tree/protocol/incident.js";
+import type { Incident } from "../../../src/tree/protocol/incident.js";
 import { resolveNodeOptions } from "../../../src/tree/node/options/resolve-options.js";
 import { NodeRuntime } from "../../../src/tree/node/runtime.js";
 import type { ChildLink } from "../../../src/tree/node/children/child-link.js";
@@ -10,7 +10,7 @@ import { encodePayload } from "../../../src/tree/protocol/payload.js";
 import { World } from "./kit.js";
 import { operatedTree } from "./operated-tree.js";
 
-const story = (incidents: readonly KeptIncident[]) => incidents.map(({ kind, path }) => `${kind} ${path}`);
+const story = (incidents: readonly Incident[]) => incidents.map(({ kind, path }) => `${kind} ${path}`);
 const fail = (text: unknown): never => {
   throw new Error(String(text));
 };

@@ -185,7 +185,7 @@ export class RawParent {
   }
 
   /** treeId, parentBoot, parentEpoch, versionMin, versionMax */
-  probe(versionMin = 1, versionMax = 1): void {
+  probe(versionMin = 1, versionMax = 5): void {
     this.broadcast([1, 0, 0, "local", "raw-parent", [5], versionMin, versionMax]);
   }
 
@@ -234,7 +234,7 @@ export class RawParent {
     this.sessions.delete(id);
     this.#seqs.set(id, 0);
     this.#acks.set(id, 0);
-    const grant = ["local", "raw-parent", [5], boot, attempt, session, [5, 1], 1, this.broadcastSession, 0];
+    const grant = ["local", "raw-parent", [5], boot, attempt, session, [5, 1], 5, this.broadcastSession, 0];
     this.send(id, [1, 1, 0, ...grant, 10_000, 2 * BEAT_MS, 0, false]);
     this.sessions.set(id, session);
   }

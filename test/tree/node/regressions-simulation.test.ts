@@ -50,7 +50,7 @@ function announce(fields: Partial<ReadyAnnounce>): ReadyAnnounce {
 }
 
 function offer(fields: Partial<InitOpen>): InitOpen {
-  const identity = { treeId: "local", parentBoot: "puppet", parentEpoch: [5], childBoot: "", attempt: 1, version: 1 };
+  const identity = { treeId: "local", parentBoot: "puppet", parentEpoch: [5], childBoot: "", attempt: 1, version: 5 };
   const session = { session: "s1", epoch: [5, 1], broadcastSession: "cast", broadcastSeq: 0, syncVersion: 0 };
   return {
     kind: "init.open",

@@ -1,6 +1,6 @@
 /** What a node that stops or drains waits for: its own calls, handlers that wait for it in turn, requests from below. */
 import { describe, expect, test } from "vitest";
-import { type Commands, type Node, validated } from "../../../src/index.js";
+import type { Commands, Node } from "../../../src/index.js";
 import { forever, gate, pair, World } from "./kit.js";
 
 /** Ends after a while. */
@@ -152,7 +152,11 @@ describe("a handler that waits for the end of its own node", () => {
       return "bye";
     };
     const any = { "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) } } as const;
-    const shop: Node = world.node({ path: "shop", children: [{ id: "a" }], requests: { quit: validated(any, quit) } });
+    const shop: Node = world.node({
+      path: "shop",
+      children: [{ id: "a" }],
+      requests: { quit: { input: any, run: quit } },
+    });
     const a = world.node({ path: "shop.a" });
     await world.up(shop, a);
     expect(await world.settle(a.request("quit"), 100)).toBe("bye");

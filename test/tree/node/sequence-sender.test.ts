@@ -9,7 +9,7 @@ function slowPeerAfter(messages: number): (seq: number) => number {
   const sender = new RetransmittingSender({
     clock: realClock,
     wakeAt: () => {},
-    takesParts: true,
+    isFullPeer: true,
     broadcastBytes: 0,
     unackedMax: 65_536,
     repeatAtMs: (dueAtMs) => dueAtMs,

@@ -1,6 +1,7 @@
 /** What a caller is told is true: what never left did not start, and an error is the one that was thrown, however far away. */
 import { describe, expect, test } from "vitest";
-import { type CommandOutcome, compareEpochs, type Node } from "../../../src/index.js";
+import type { CommandOutcome, Node } from "../../../src/index.js";
+import { compareEpochs } from "../../../machines/node/epoch.js";
 import { forever, pair, record, World } from "./kit.js";
 import { pack, RawParent } from "./raw-peers.js";
 
@@ -78,7 +79,7 @@ describe("what was never sent was not started", () => {
     const world = new World();
     const { shop, child } = await pair(world, { work: () => "never" });
     await world.settle(child.drain());
-    const options = { idempotent: true, timeoutMs: 2_000, retry: { attemptsMax: 100 } };
+    const options = { idempotent: true, timeoutMs: 2_000, retry: { maxAttempts: 100 } };
     const outcome = await world.settle(shop.tryCommand("a", "work", null, options));
     expect(outcome).toMatchObject({ status: "notStarted", durationMs: 2_000, error: { code: "DEADLINE_EXCEEDED" } });
     expect(outcome.attempts).toBeGreaterThan(1);

@@ -37,14 +37,10 @@ test.for([[{ url: ADDRESS }], [ADDRESS], [new URL(ADDRESS)], [[ADDRESS]]])(
   },
 );
 
-test("until() warns about an unknown option, and still waits", async () => {
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  const world = new World();
-  const shop = world.node({ path: "shop" });
+test("until() rejects an unknown option", async () => {
+  const shop = new World().node({ path: "shop" });
   await shop.start();
-  await world.settle(shop.until("SYNCHRONIZED", { timeout: 100 } as never));
-  expect(String(warn.mock.calls[0]?.[0])).toContain("until() ignores an option: timeout must be one of");
-  warn.mockRestore();
+  await expect(shop.until("SYNCHRONIZED", { timeout: 100 } as never)).rejects.toThrow("did you mean timeoutMs?");
 });
 
 test("a list that lacks a name of its interface does not compile", () => {
@@ -73,23 +69,19 @@ test("the fast path must read even the optional fields of a message", () => {
 });
 
 test.for([
-  [{ heartbeat: 100 }, "heartbeat must be an object with the options minMs, maxMs"],
+  [{ heartbeat: 100 }, "heartbeat must be an object"],
   [{ heartbeat: { max: 100 } }, "did you mean maxMs?"],
   [{ failureDetector: { deadMS: 100 } }, "did you mean deadMs?"],
   [{ backoff: { initialMs: 100 } }, "backoff.initialMs must be one of"],
   [{ thresholds: { fail: { count: 1 } } }, "did you mean failed?"],
   [{ thresholds: { failed: { count: 1, share: 1 } } }, "thresholds.failed.share must be one of"],
-] as const)("nodes with %j are created, with one warning", ([options, text]) => {
-  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  const world = new World();
-  for (const path of ["shop", "depot"]) world.node({ path, ...(options as object) });
-  expect(warn.mock.calls.map(([warning]) => String(warning))).toEqual([expect.stringContaining(text)]);
+] as const)("a node with %j is rejected", ([options, text]) => {
+  expect(() => new World().node({ path: "shop", ...(options as object) })).toThrow(text);
 });
 
-test("natsPermissions() warns about confine for confined", () => {
-  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  natsPermissions("hq.leeds", { tree: "hq", subtree: true, confine: true } as never);
-  expect(String(warn.mock.calls[0]?.[0])).toMatch(/ignores an option: confine must be one of .*confined/);
+test("natsPermissions() rejects confine for confined", () => {
+  const options = { tree: "hq", subtree: true, confine: true } as never;
+  expect(() => natsPermissions("hq.leeds", options)).toThrow(/confine must be one of .*confined/);
 });
 
 test("an application warns about confine under parts.node alone", async () => {
@@ -103,11 +95,17 @@ const confine = () => ({});
 test.for([
   [{ node: { confine, authorizeActors: true } }, []],
   [{ node: { confine, authorizeActors: false } }, ["parts.node.confine must be"]],
-  [{ root: { confine, authorizeActors: true } }, ["parts.root.authorizeActors must be"]],
-  [{ root: { confine }, node: { authorizeActors: true } }, ["authorizeActors must be beside authorize or confine"]],
   [{ root: { confine, authorizeActors: false }, node: { authorizeActors: false } }, []],
 ] as const)("an application with the parts %o warns of %j", async ([parts, expected]) => {
   using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   await using _ = await testApp({ name: "shop", logger: "silent", parts });
   expect(warn.mock.calls.map(([each]) => String(each))).toEqual(expected.map((text) => expect.stringContaining(text)));
+});
+
+test.for([
+  [{ root: { confine, authorizeActors: true } }, "parts.root.authorizeActors must be left out"],
+  [{ root: { confine }, node: { authorizeActors: true } }, "authorizeActors must be beside authorize or confine"],
+  [{ root: { extend: true as never } }, "parts.root.extend must be a function"],
+] as const)("an application with the parts %o is rejected", async ([parts, text]) => {
+  await expect(testApp({ name: "shop", logger: "silent", parts })).rejects.toThrow(text);
 });

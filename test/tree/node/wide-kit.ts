@@ -18,20 +18,16 @@ interface Shape {
   /** How long the parent takes for a frame once the children have joined. */
   readonly readMs?: number;
   readonly parent?: Partial<NodeOptions>;
-  readonly createParent?: typeof createNode;
-  /** Returns the function that creates the nodes of the process with this number. */
-  readonly creatorIn?: (process: number) => typeof createNode;
 }
 
-export async function wideTree({ count, readMs = 0, parent = {}, createParent = createNode, creatorIn }: Shape) {
+export async function wideTree({ count, readMs = 0, parent = {} }: Shape) {
   const world = new SimulatedWorld({ seed: 1, network: { minDelayMs: 1, maxDelayMs: 1 } });
   const queue = new ReadQueue(world.network.host("hub"));
-  const hub = createParent({ ...placeOn(queue.host), path: "hub", transport: queue.transport, ...parent });
+  const hub = createNode({ ...placeOn(queue.host), path: "hub", transport: queue.transport, ...parent });
   const hosts = Array.from({ length: PROCESSES }, (_, number) => world.network.host(`host${number}`));
   const children = Array.from({ length: count }, (_, number): Node => {
     const host = hosts[number % PROCESSES] as SimulatedHost;
-    const create = creatorIn?.(number % PROCESSES) ?? createNode;
-    return create({ ...placeOn(host), path: `hub.c${number}`, commands: { stock: () => 7 } });
+    return createNode({ ...placeOn(host), path: `hub.c${number}`, commands: { stock: () => 7 } });
   });
   const settle = async <T>(promise: Promise<T>): Promise<T> => {
     let isSettled = false;

@@ -1,10 +1,6 @@
 /** Among more than 500 children, what only waits in front of the parent is not repeated. What was lost still is. */
 import { describe, expect, test } from "vitest";
-import { createNode } from "../../../src/index.js";
-import { loadPackedRelease } from "../../simulation/packed-release.js";
 import { type Carried, countOf, PROCESSES, wideTree } from "./wide-kit.js";
-
-const RELEASE_0_9_0 = await loadPackedRelease<{ readonly createNode: typeof createNode }>("e6e273f1");
 
 const COUNT = 600;
 /** One frame of each child then takes 360 ms. */
@@ -121,17 +117,6 @@ describe("answers to a call to all are acknowledged", () => {
     const tree = await wideTree({ count: COUNT });
     await askAll(tree);
     await tree.settle(Promise.all(tree.children.slice(-PROCESSES).map((child) => child.stop())));
-    await tree.world.run(2_000);
-    expect(countOf("complete.command", tree.read)).toBe(COUNT);
-  });
-
-  test.for([
-    ["a parent", { createParent: RELEASE_0_9_0.createNode }],
-    ["all children", { creatorIn: () => RELEASE_0_9_0.createNode }],
-    ["one process", { creatorIn: (process: number) => (process === 0 ? RELEASE_0_9_0.createNode : createNode) }],
-  ] as const)("with %s of 0.9.0", async ([, releases]) => {
-    const tree = await wideTree({ count: COUNT, ...releases });
-    expect(await askAll(tree)).toBe(COUNT);
     await tree.world.run(2_000);
     expect(countOf("complete.command", tree.read)).toBe(COUNT);
   });

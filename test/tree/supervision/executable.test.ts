@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
+import { inspect } from "node:util";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type ChildFailure, type ChildSpec, createNode, executable, memoryTransport } from "../../../src/index.js";
 import type { ExecutableOptions, NodeOptions, Starter } from "../../../src/index.js";
@@ -51,19 +52,15 @@ test.each([
   expect(warnings).toContainEqual(expect.stringMatching(/^child a failed and is not restarted: .*78.*bad config$/s));
 });
 
-test("appends a child's args, and warns of args that are no strings", async () => {
+test("appends a child's args, and rejects args that are no strings", async () => {
   const stdout = capture(process.stdout);
-  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
   const start = executable("sh", ["-c", 'echo "$0" "$@"; sleep 100', "a"], { ready: { output: /\n/ } });
   const { shop } = await supervise([], { supervision: { template: { start } } });
   await shop.startChild({ args: ["b", "c"] });
-  await shop.startChild({ args: { file: "d" } });
-  await expect.poll(stdout).toBe("a b c\na\n");
-  expect(warn).toHaveBeenCalledExactlyOnceWith(
-    expect.stringContaining("args of shop.2 are ignored"),
-    expect.anything(),
-  );
+  await expect.poll(stdout).toBe("a b c\n");
+  const error: unknown = await shop.startChild({ args: "--password=hunter2" }).catch((thrown: unknown) => thrown);
+  expect(String(error)).toContain("the args of shop.2 must be an array of strings");
+  expect(inspect(error, { depth: 5 })).not.toContain("hunter2");
 });
 
 test("counts an end by stopSignal as a shutdown", async () => {

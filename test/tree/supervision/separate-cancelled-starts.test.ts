@@ -8,11 +8,11 @@ import {
   childProcess,
   createNode,
   executable,
-  inProcess,
   memoryTransport,
   type Starter,
   workerThread,
 } from "../../../src/index.js";
+import { inProcess } from "../../../src/tree/supervision/in-process.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { forever, gate, logbook, record, World } from "../node/kit.js";
 import { programUrl } from "./program-url.js";

@@ -68,7 +68,6 @@ describe("natsPermissions", () => {
       "ft.prod.log.acme.shop.*",
       "$JS.API.STREAM.INFO.ft-prod-log-acme=shop",
       "$JS.API.STREAM.CREATE.ft-prod-log-acme=shop",
-      "$JS.API.STREAM.MSG.GET.ft-prod-log-acme=shop",
       "$JS.API.STREAM.PURGE.ft-prod-log-acme=shop",
       "$JS.API.CONSUMER.CREATE.ft-prod-log-acme=shop",
       "$JS.API.CONSUMER.DELETE.ft-prod-log-acme=shop.*",

@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { SkippingClock } from "../../../src/testing/index.js";
 import { parallel, sequential, type Workflows, workSteps } from "../../../src/workflows.js";
-import { FREE_MAX, type LongQueue } from "../../../src/workflows/state/state-manager.js";
+import { FREE_MAX } from "../../../src/workflows/state/state-manager.js";
 import { forever, gate, logbook } from "../../tree/node/kit.js";
 import { StallFreeClock } from "../../support/stall-free-clock.js";
 import { fail, type OpenBackend, openStage, untilSteps } from "./stage.js";
@@ -62,7 +62,7 @@ function testOrder(open: OpenBackend): void {
     expect(free.map(({ id }) => id)).toContain("timer");
     expect(await state.longQueue?.count(nowMs)).toBe(FREE_MAX + 7);
 
-    const search = vi.spyOn(state.longQueue as LongQueue, "search");
+    const search = vi.spyOn(state.longQueue, "search");
     const survey = vi.spyOn(state, "survey");
     const first = gate();
     const executors = { a: () => 1, forever: vi.fn<() => Promise<unknown>>(forever).mockReturnValueOnce(first.opened) };

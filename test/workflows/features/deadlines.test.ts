@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import type { WaitOptions } from "../../../src/base/async/deadline.js";
-import { type StateManager, storeState, type Workflows, workflows } from "../../../src/workflows.js";
+import { type StateManager, type Workflows, workflows } from "../../../src/workflows.js";
+import { storeState } from "../../../src/workflows/state/store-state.js";
 import { forever } from "../../tree/node/kit.js";
 import { hostedTree } from "../../coordination/kit.js";
 

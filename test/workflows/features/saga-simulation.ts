@@ -35,7 +35,7 @@ import { explain, stateOf } from "../../../machines/workflows/views.js";
 import { seededRandom } from "../../../src/testing/world/prng.js";
 import type { Random } from "../../../src/base/time/clock.js";
 import { checkWorkflow } from "../../../src/workflows/definition/definition-checks.js";
-import { TRIGGER_RULES } from "../../../src/workflows.js";
+import { TRIGGER_RULES } from "../../../machines/workflows/trigger-rules.js";
 import { pick } from "../simulation/dags.js";
 import { FamilyJudge } from "./family-judge.js";
 import { SagaJudge } from "./saga-judge.js";

@@ -1,6 +1,6 @@
 /** The tree's store as the state of the conformance suite. */
 import { stores } from "../../../src/services.js";
-import { storeState } from "../../../src/workflows.js";
+import { storeState } from "../../../src/workflows/state/store-state.js";
 import type { OpenBackend } from "../conformance/stage.js";
 
 export const openStore: OpenBackend = async (root) => ({

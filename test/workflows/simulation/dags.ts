@@ -1,6 +1,7 @@
 /** Random workflows, and how each of their steps has to end: worked out without the code that is tested. */
 import type { Random } from "../../../src/base/time/clock.js";
-import { resultOf, type StepDefinition, TRIGGER_RULES, type TriggerRule } from "../../../src/workflows.js";
+import { resultOf, type StepDefinition, type TriggerRule } from "../../../src/workflows.js";
+import { TRIGGER_RULES } from "../../../machines/workflows/trigger-rules.js";
 
 /** The input of a step says what its executor does. */
 export interface Script {

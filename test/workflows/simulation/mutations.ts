@@ -84,8 +84,8 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "no-rollback",
     "a name means its highest version",
     "src/workflows/definition/catalog.ts",
-    "state.deployed !== undefined",
-    "false",
+    "await state.deployed(name)",
+    '(await state.definitions(name, "latest"))[0]',
   ],
   [
     "any-owner",

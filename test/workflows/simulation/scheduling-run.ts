@@ -12,12 +12,12 @@ import {
   serveSteps,
   type StepContext,
   type StepDefinition,
-  storeState,
   workflows,
   type Workflows,
   type WorkflowsOptions,
   workSteps,
 } from "../../../src/workflows.js";
+import { storeState } from "../../../src/workflows/state/store-state.js";
 import { forever, logbook, World } from "../../tree/node/kit.js";
 import { pick } from "./dags.js";
 

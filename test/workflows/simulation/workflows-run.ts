@@ -12,11 +12,11 @@ import {
   type StateManager,
   type StepContext,
   type StepDefinition,
-  storeState,
   workflows,
   type Workflows,
   workSteps,
 } from "../../../src/workflows.js";
+import { storeState } from "../../../src/workflows/state/store-state.js";
 import { World } from "../../tree/node/kit.js";
 import { runSaga } from "../features/saga-simulation.js";
 import { runCore } from "./core-run.js";

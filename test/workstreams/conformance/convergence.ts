@@ -93,7 +93,7 @@ export function convergenceConformance(run: Run): void {
   it("cancels down to the handlers' signals, and removes a group that has ended", async () => {
     const { group, a } = await pair(run);
     await expect(group.remove()).rejects.toThrow("GROUP_RUNNING");
-    await group.cancel("enough");
+    await group.cancel({ reason: "enough" });
     expect(String(a.signal.reason)).toContain("cancelled the group: enough");
     expect((await failureOf(group)).status.state).toBe("cancelled");
     await group.remove();

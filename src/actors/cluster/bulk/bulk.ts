@@ -78,7 +78,7 @@ export async function migrateAll(port: BulkPort, options: ActorBulkOptions): Pro
   return await new BulkRun(router, settings, { ids, total: () => Promise.resolve(total), change }).run();
 }
 
-/** Any call makes the owner load the actor and commit its migration, also if that host runs an older release. */
+/** Any call makes the owner load the actor and commit its migration. */
 async function migrate(
   { actors, router }: BulkPort,
   id: string,

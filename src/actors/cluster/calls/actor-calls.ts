@@ -308,7 +308,7 @@ export class ActorCalls implements PendingCallPort {
     if (batch.length === 0) return Promise.resolve(null);
     const { id, operation } = batch[0] as PendingCall;
     const items = batch.map(itemOf); // AQ2
-    const request: ActorRequest = { id, items, takesParts: true };
+    const request: ActorRequest = { id, items };
     for (const pending of batch) pending.isInFlight = true;
     const attempt: Promise<BatchAttempt> = attemptInParts(this.#router, shard, operation, request); // AQ5
     return window?.measure(request, attempt) ?? attempt;

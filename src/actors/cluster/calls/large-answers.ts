@@ -8,7 +8,7 @@ import type { NodeCore } from "../../../tree/node/core/core.js";
 import { isUint } from "../../../tree/protocol/fields.js";
 import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
 import { randomId } from "../../../base/time/clock.js";
-import type { AnswerPart, HostOperation, PartRequest, Reply, TakesParts } from "../messages.js";
+import type { AnswerPart, HostOperation, PartRequest, Reply } from "../messages.js";
 import type { Attempt, AttemptOptions, Router } from "./router.js";
 
 /** An answer up to this size travels as it is. It fits into the smallest message that a transport may have. */
@@ -90,7 +90,7 @@ export function attemptInParts<Value>(
   router: Router,
   shard: number,
   operation: HostOperation,
-  input: TakesParts,
+  input: object,
   options?: AttemptOptions,
 ): Promise<Attempt<Value>> {
   const host = router.ownerOf(shard);

@@ -1,6 +1,6 @@
 /**
  * Limits the events in one request by the time that its host does not report. That is mostly the round trip and the commit,
- * which fewer events do not shorten. But a storage may take time for each event, and a host of 0.8.0 reports no steps.
+ * which fewer events do not shorten. But a storage may take time for each event.
  * Without this limit, such an actor would store its events and answer none in time.
  *
  * A request is _slow_ if that time is over half of the timeout, so that the calls behind it are lost. After two slow

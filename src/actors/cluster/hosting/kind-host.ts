@@ -57,7 +57,7 @@ const CONFLICTS: Readonly<Record<HostConflict, (other: string) => string>> = {
 };
 
 export class KindHost {
-  /** Resolves when the root has admitted the host. Rejects if another host is in the way, or the root is too old. */
+  /** Resolves when the root has admitted the host. Rejects if another host is in the way. */
   readonly admitted: Promise<void>;
   readonly keeper: ShardKeeper;
   readonly #options: KindHostOptions;

@@ -49,7 +49,7 @@ export class Membership {
   /** Hosts that the root has not listed since it last failed to know this one, by path. */
   readonly #assumed = new Map<string, { readonly host: HostEntry; readonly untilMs: number }>();
   /** The latest list that a root has sent. */
-  #listed: Pick<Registration, "hosts" | "digest"> = { hosts: [] };
+  #listed: Pick<Registration, "hosts" | "digest"> = { hosts: [], digest: "" };
   #needsRenewal = true;
   #running: Promise<void> | null = null;
   #isWanted = false;
@@ -114,7 +114,7 @@ export class Membership {
     if (signal.aborted || runtime.core.epoch.length === 0) return;
     const sentAtMs = runtime.core.now();
     try {
-      const report = { ...port.report(), knownDigest: this.#listed.digest ?? null };
+      const report = { ...port.report(), knownDigest: this.#listed.digest };
       const answer = await askDirectory<Registration>(runtime, actorOperation(kind, "register"), report, signal);
       if (signal.aborted) return;
       if (answer.digest !== report.knownDigest) this.#listed = answer;

@@ -1,8 +1,7 @@
 /** Carries the messages between actors: from the outbox of a shard on this node to the owner of the receiving shard. */
 import { shardOf } from "../../../../machines/actors/placement.js";
-import { codeOf } from "../../../base/mishaps.js";
 import { isManual } from "../../../base/time/manual-clock.js";
-import { createsReceiver, isTooLarge } from "../../shard/messages/messages.js";
+import { isTooLarge } from "../../shard/messages/messages.js";
 import type { MessageBatch, MessagePort } from "../../shard/ports.js";
 import type { Delivery } from "./host-operations.js";
 import type { Router } from "../calls/router.js";
@@ -40,19 +39,13 @@ async function untilHosted(router: Router, signal: AbortSignal): Promise<void> {
   await withinWait(router, { signal }, async () => {});
 }
 
-/**
- * A later hop may carry less than this node's transport, so a batch that is too large is halved. A host that
- * lacks the option `create` gets the messages before the first one that has it.
- */
+/** A later hop may carry less than this node's transport, so a batch that is too large is halved. */
 async function deliver(router: Router, { shard, batch }: Delivery, signal: AbortSignal): Promise<number> {
   try {
     return await untilAnswered<number>(router, shard, "deliver", { shard, batch }, signal);
   } catch (error) {
     const { messages } = batch;
     const [first] = messages;
-    const understood = codeOf(error) === "WRONG_STATE" ? messages.findIndex(({ data }) => createsReceiver(data)) : 0;
-    if (understood > 0)
-      return await deliver(router, { shard, batch: { ...batch, messages: messages.slice(0, understood) } }, signal);
     if (!isTooLarge(error) || first === undefined) throw error;
     // Half of one message is an empty batch, whose answer tells whether the message has arrived on another way.
     const half = messages.slice(0, Math.floor(messages.length / 2));

@@ -11,7 +11,7 @@
 import type { MessageBatch, MessagePort } from "../../shard/ports.js";
 import type { ShardStore } from "../../state/state.js";
 
-/** A batch names no generation if its sender's storage has none, or the sender runs an earlier release. */
+/** A batch names no generation if its sender's storage has none. */
 interface StampedBatch extends MessageBatch {
   readonly generation?: string;
 }

@@ -3,8 +3,7 @@
  * for ends, so that a start which has to wait delays no end. The tasks of `enqueueTask` have a queue of their own. No
  * kind can have such a name.
  *
- * An earlier release takes these queues for kinds without a host. It keeps their messages, because their delivery
- * timeout begins at `sentAtMs`, which never comes.
+ * These messages never expire: a delivery timeout begins at `sentAtMs`, and theirs never comes.
  */
 import type { AnyEventObject } from "xstate";
 import type { Meta } from "../../../tree/protocol/messages.js";

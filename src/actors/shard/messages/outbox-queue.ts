@@ -276,8 +276,6 @@ export class OutboxQueue {
     try {
       const through = await this.#port.deliver(kind, shard, { source, messages }, this.#context.signal);
       const confirmed = messages.filter(({ sequence }) => sequence <= through).length;
-      // Only hosts of earlier releases take nothing.
-      if (confirmed === 0) throw new Error("a newer version wrote the receiver than its host runs");
       this.#settle(lane, confirmed);
     } catch (thrown) {
       if (!isTooLarge(thrown)) throw thrown;

@@ -475,7 +475,7 @@ export class Resident implements StepOwner, Callee {
     this.#alarm.setBy(atMs);
   }
 
-  /** The machine is never run. The record is kept only to park messages in it, where every release looks for them. */
+  /** The machine is never run. The record is kept only to park messages in it. */
   #holdTooNew(row: StoredActor): void {
     this.#context.observer.tooNew?.(row.version);
     const record = isReadableFormat(row.format) ? fromRow(row) : null;

@@ -8,7 +8,7 @@ import type { Sender } from "../../../tree/statechart/step-marks.js";
 import { KEPT_SLAB_BYTES } from "../../statechart/snapshot-codec.js";
 import type { StepSource } from "../../kind/views.js";
 
-/** An event from a caller or another actor has a `receipt`, which earlier releases keep and ignore. */
+/** An event from a caller or another actor has a `receipt`. Stored events may lack it. */
 export type Recent = readonly [
   type: string,
   source: StepSource,
@@ -78,7 +78,7 @@ function withSender(
   return senders.slice(isFull ? 1 : 0).concat([known ?? sender]);
 }
 
-/** Stands for the hash of an event without a key. No key has it, so 0.4.0 takes the event for no call's. */
+/** Stands for the hash of an event without a key. No key has it. */
 const NO_KEY = -1;
 
 /** Packs a 31-bit hash of a call's idempotency key, and whether its event was handled. It is part of the stored format. */

@@ -5,7 +5,7 @@
 
 /** What the first result of a request may carry. */
 export interface StepsReport {
-  /** How long the steps of all its events took. It is absent below a millisecond, and from a host of 0.8.0. */
+  /** How long the steps of all its events took. It is absent below a millisecond. */
   readonly stepsMs?: number;
 }
 

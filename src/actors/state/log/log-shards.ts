@@ -2,7 +2,8 @@
 import type { Tables } from "../../../../machines/state/log-machine.js";
 import { deadlineOf, type WaitOptions } from "../../../base/async/deadline.js";
 import { replayLog } from "../../../log/backup/image.js";
-import { elect, type Election } from "../../../log/elect.js";
+import { electWithHints, type Election } from "../../../log/elect.js";
+import { CHOSEN_BY_ROOT } from "../../../log/leader-hints.js";
 import type { Log } from "../../../log/log.js";
 import type { Clock, Random } from "../../../base/time/clock.js";
 import type { ShardSource } from "../tables/table-kind.js";
@@ -51,7 +52,8 @@ export class LogShards implements ShardSource {
     });
     deadline.signal.throwIfAborted();
     void candidacies.get(name)?.election.close();
-    const candidacy: Candidacy = { election: elect(name, { log, clock, random }), claim: null };
+    const election = electWithHints(name, { log, clock, random }, CHOSEN_BY_ROOT);
+    const candidacy: Candidacy = { election, claim: null };
     const forget = (): void => void (candidacies.get(name) === candidacy && candidacies.delete(name));
     candidacies.set(name, candidacy);
     try {

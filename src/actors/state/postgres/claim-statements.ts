@@ -3,6 +3,7 @@ import { StateManagerError } from "../../../base/errors.js";
 import type { Database } from "../../../base/postgres/database.js";
 import { isOtherGeneration, requireGeneration } from "../../../base/postgres/generation.js";
 import type { Ledger } from "../../../base/postgres/migrations.js";
+import { shutOutOlder } from "../../../base/postgres/wire-upgrade.js";
 import type { WorkPoll } from "../../../base/postgres/work-poll.js";
 import { Statements } from "./statements.js";
 
@@ -44,8 +45,10 @@ export class ClaimStatements extends Statements {
     });
   }
 
-  include(ledger: Ledger): Promise<void> {
-    return this.#database.include(ledger);
+  /** Applies the ledger's migrations. The claim shows that no host of an older wire version still needs it. */
+  async upgrade(ledger: Ledger): Promise<void> {
+    await this.#database.include(ledger);
+    shutOutOlder(this.#database, ledger);
   }
 
   async #run<Row>(statement: string, values: unknown[], onSend: (() => void) | undefined): Promise<Row[]> {

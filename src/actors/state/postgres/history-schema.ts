@@ -1,8 +1,8 @@
 /**
  * The table and functions of actors' histories in PostgreSQL. A released migration never changes.
  *
- * They have a ledger of their own, so a database gets them only for a kind with `history` or from an explicit migration,
- * and older releases never see them. Users query the table: `docs/reference/actors.md` describes its columns.
+ * They have a ledger of their own, so a database gets them only for a kind with `history` or from an explicit migration.
+ * Users query the table: `docs/reference/actors.md` describes its columns.
  */
 import { PLANNING } from "../../../base/postgres/cached-statements.js";
 import type { Ledger } from "../../../base/postgres/migrations.js";
@@ -17,7 +17,7 @@ interface WriteChange {
 
 const UNCHANGED: WriteChange = { verb: "create", columns: "", values: "", updates: "" };
 
-/** The function keeps its signature and its grants. 0.4.0 passes four numbers for an entry, so the fifth reads as null. */
+/** The function keeps its signature and its grants. The entries that 0.4.0 wrote have null in the new column. */
 const IS_HANDLED: WriteChange = {
   verb: "create or replace",
   columns: ", is_handled",

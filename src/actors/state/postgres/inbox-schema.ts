@@ -2,10 +2,10 @@
  * The table and functions for posts in PostgreSQL. A released migration never changes.
  *
  * They have a ledger of their own, so a database gets them only with its first post or from an explicit migration.
- * Older releases never see them: posts wait while such a host owns their shard.
  */
 import { PLANNING } from "../../../base/postgres/cached-statements.js";
 import type { Ledger } from "../../../base/postgres/migrations.js";
+import { WIRE_MARK } from "../../../base/postgres/wire-upgrade.js";
 import { CREATION_MARK } from "../posts.js";
 
 /** A host that knows creations turns this setting on for the statement that takes posts (APO4). */
@@ -34,6 +34,7 @@ export const INBOX_LEDGER: Ledger = {
     { name: "creations of actors", oldestReader: 1, sql: creationFunctions },
     { name: "takes from a floor", oldestReader: 1, sql: (s) => takeFromFloorFunction(s, TAKES_CREATIONS, IS_CREATION) },
     { name: "events that create their actors", oldestReader: 1, sql: createOptionFunctions },
+    WIRE_MARK,
   ],
 };
 

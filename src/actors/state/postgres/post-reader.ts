@@ -104,10 +104,10 @@ export class PostReader {
     return question.read(await sql.ask<InboxAnswer<PostedShards>>(question.expression)) ?? [];
   }
 
-  /** The functions of an earlier release work too, so nothing waits for this. */
+  /** The functions that an earlier release left in the database work too, so nothing waits for this. */
   #tryToMigrate(): void {
     this.#hasTriedToMigrate = true;
-    this.#sql.include(INBOX_LEDGER).catch(() => {});
+    this.#sql.upgrade(INBOX_LEDGER).catch(() => {});
   }
 
   async #take(group: readonly Take[]): Promise<readonly PostPage[]> {

@@ -6,6 +6,7 @@ import { withDatabase } from "../../../base/postgres/early-open.js";
 import { GroupCommit } from "../../../base/async/group-commit.js";
 import { assertToken } from "../../../tree/protocol/path.js";
 import { randomId } from "../../../base/time/clock.js";
+import { shutOutOlder } from "../../../base/postgres/wire-upgrade.js";
 import { realClock } from "../../../base/time/real-clock.js";
 import { shardCount } from "../names.js";
 import type { ActorState, KindStore, OpenKindOptions, PresenceRecord, ShardStore } from "../state.js";
@@ -80,15 +81,7 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
   /** Kinds that are hosted together share one check. */
   let preparingHistory: Promise<void> | null = null;
   const claims = new Set<ShardStore>();
-  const sqlOf = (generation: string): ClaimStatements =>
-    new ClaimStatements(database, statementTimeoutMs, generation, () => {
-      for (const claim of claims) if (claim.generation === generation) void claim.release();
-    });
-  let latest: { readonly generation: string; readonly checks: ShardChecks } | undefined;
-  const checksOf = (generation: string): ShardChecks => {
-    if (latest?.generation !== generation) latest = { generation, checks: new ShardChecks(sqlOf(generation), lanes) };
-    return latest.checks;
-  };
+  const checksOf = checksByGeneration(database, claims, { lanes, statementTimeoutMs });
   const open = async (kind: string, given: OpenKindOptions = {}): Promise<KindStore> => {
     assertToken("kind", kind);
     const { shards: wanted = shards, clock = realClock, random = Math.random, ...wait } = given;
@@ -133,4 +126,22 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     [Symbol.asyncDispose]: close,
   };
   return withDatabase(state, database);
+}
+
+/** Returns a function for each new claim to call. The first call shows that the root has admitted this host. */
+function checksByGeneration(
+  database: Database,
+  claims: ReadonlySet<ShardStore>,
+  { lanes, statementTimeoutMs }: { readonly lanes: number; readonly statementTimeoutMs: number },
+): (generation: string) => ShardChecks {
+  const sqlOf = (generation: string): ClaimStatements =>
+    new ClaimStatements(database, statementTimeoutMs, generation, () => {
+      for (const claim of claims) if (claim.generation === generation) void claim.release();
+    });
+  let latest: { readonly generation: string; readonly checks: ShardChecks } | undefined;
+  return (generation) => {
+    if (latest === undefined) shutOutOlder(database, LEDGER);
+    if (latest?.generation !== generation) latest = { generation, checks: new ShardChecks(sqlOf(generation), lanes) };
+    return latest.checks;
+  };
 }

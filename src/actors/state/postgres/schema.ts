@@ -9,6 +9,7 @@
  */
 import { PLANNING } from "../../../base/postgres/cached-statements.js";
 import type { Ledger } from "../../../base/postgres/migrations.js";
+import { WIRE_MARK } from "../../../base/postgres/wire-upgrade.js";
 import { commitFunction, writeFunction } from "./commit-functions.js";
 
 export const LEDGER: Ledger = {
@@ -23,6 +24,7 @@ export const LEDGER: Ledger = {
           .join("\n"),
     },
     { name: "commits with binary arguments", oldestReader: 1, sql: writeFunction },
+    WIRE_MARK,
   ],
 };
 

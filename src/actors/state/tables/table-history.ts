@@ -1,8 +1,7 @@
 /**
  * Actors' histories in the tables of a log or of the memory engine. This is a stored format.
  *
- * The tables exist only for kinds with `history`. They need no new `FORMAT`: an older release never reads them, and its
- * snapshots and backups carry them along like any other table.
+ * The tables exist only for kinds with `history`. Snapshots and backups carry them along like any other table.
  */
 import type { Change, Tables } from "../../../../machines/state/log-machine.js";
 import type { Decided } from "../../../log/decisions.js";
@@ -22,7 +21,7 @@ type Row = readonly [
   exactEvent: Uint8Array | null,
   omitted: string | null,
   bytes: number,
-  /** 0.4.0 neither writes nor reads it. */
+  /** Absent in the rows that 0.4.0 wrote. */
   isHandled?: boolean,
 ];
 

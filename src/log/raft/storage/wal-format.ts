@@ -38,6 +38,7 @@ export interface Recovered extends Contents {
   /** Of the blocks that are whole, bytes. */
   readonly length: number;
   readonly checkpointBytes: number;
+  readonly format: number;
 }
 
 const RECORD = variantsOf<WalRecord>({
@@ -49,8 +50,9 @@ const RECORD = variantsOf<WalRecord>({
 });
 
 const MAGIC = Buffer.from("FTW");
-const FORMAT = 1;
-const HEADER = Buffer.concat([MAGIC, Buffer.of(FORMAT)], 12);
+/** All blocks of a file have one format. Those of 1 have the same layout, but hold no log records of wire version 5. */
+export const WAL_FORMAT = 2;
+const HEADER_BYTES = 12;
 /** To make so many bytes holds the event loop for a millisecond or two. */
 const SLICE_BYTES = 524_288;
 
@@ -102,11 +104,15 @@ export function* checkpointOf({ identity, groups }: Contents): Iterable<readonly
   yield [];
 }
 
-export function blockOf(records: readonly Uint8Array[], offset: number): Uint8Array {
-  const block = Buffer.concat([HEADER, ...records]);
-  block.writeUInt32BE(block.length - HEADER.length, 4);
-  block.writeUInt32BE(checksum(block.subarray(HEADER.length), offset), 8);
+export function blockOf(records: readonly Uint8Array[], offset: number, format: number = WAL_FORMAT): Uint8Array {
+  const block = Buffer.concat([headerOf(format), ...records]);
+  block.writeUInt32BE(block.length - HEADER_BYTES, 4);
+  block.writeUInt32BE(checksum(block.subarray(HEADER_BYTES), offset), 8);
   return block;
+}
+
+function headerOf(format: number): Buffer {
+  return Buffer.concat([MAGIC, Buffer.of(format)], HEADER_BYTES);
 }
 
 function checksum(records: Uint8Array, offset: number): number {
@@ -116,25 +122,28 @@ function checksum(records: Uint8Array, offset: number): number {
 /** Finds the blocks of a file, of which it keeps one piece in memory. */
 class BlockReader {
   readonly #file: ReadableFile;
+  /** The first four bytes of each block. */
+  readonly #mark: number;
   #piece: Buffer = Buffer.alloc(0);
   #pieceOffset = 0;
 
-  constructor(file: ReadableFile) {
+  constructor(file: ReadableFile, format: number) {
     this.#file = file;
+    this.#mark = headerOf(format).readUInt32BE(0);
   }
 
   /** The records of the block at this offset; null if there is none, or not all of it. */
   async blockAt(offset: number): Promise<Buffer | null> {
-    const header = await this.bytesAt(offset, HEADER.length);
-    if (header === null || header.readUInt32BE(0) !== HEADER.readUInt32BE(0)) return null;
-    const records = await this.bytesAt(offset + HEADER.length, header.readUInt32BE(4));
+    const header = await this.bytesAt(offset, HEADER_BYTES);
+    if (header === null || header.readUInt32BE(0) !== this.#mark) return null;
+    const records = await this.bytesAt(offset + HEADER_BYTES, header.readUInt32BE(4));
     return records !== null && checksum(records, offset) === header.readUInt32BE(8) ? records : null;
   }
 
   async hasBlockAfter(offset: number): Promise<boolean> {
     for (let start = offset + 1; start < this.#file.size;) {
-      const piece = await this.#file.read(start, HEADER.length);
-      if (piece.length < HEADER.length) break;
+      const piece = await this.#file.read(start, HEADER_BYTES);
+      if (piece.length < HEADER_BYTES) break;
       for (let at = piece.indexOf(MAGIC); at !== -1; at = piece.indexOf(MAGIC, at + 1))
         if ((await this.blockAt(start + at)) !== null) return true;
       // The pieces overlap, because a block may begin in the last bytes of one.
@@ -157,10 +166,10 @@ class BlockReader {
 
 /** Reads a file, also while its member appends to it. @throws RaftMemberError */
 export async function recover(file: ReadableFile, whose: Whose): Promise<Recovered> {
-  let blocks = new BlockReader(file);
-  const start = await blocks.bytesAt(0, MAGIC.length + 1);
-  const format = start?.indexOf(MAGIC) === 0 ? start.readUInt8(MAGIC.length) : 0;
-  if (format > FORMAT) throw failures.tooNew(whose, format);
+  const start = await new BlockReader(file, WAL_FORMAT).bytesAt(0, MAGIC.length + 1);
+  const format = start?.indexOf(MAGIC) === 0 ? start.readUInt8(MAGIC.length) : WAL_FORMAT;
+  if (format > WAL_FORMAT) throw failures.tooNew(whose, format);
+  let blocks = new BlockReader(file, format);
   const replay = new Replay();
   let [length, checkpointBytes] = [0, 0];
   for (;;) {
@@ -168,17 +177,17 @@ export async function recover(file: ReadableFile, whose: Whose): Promise<Recover
     if (records === null) {
       if (!(await blocks.hasBlockAfter(length))) break;
       // A running member may have written both blocks since the first one was read.
-      blocks = new BlockReader(file);
+      blocks = new BlockReader(file, format);
       records = await blocks.blockAt(length);
     }
     if (records === null) throw failures.damaged(whose, length); // RA15
     replay.read(records);
-    length += HEADER.length + records.length;
+    length += HEADER_BYTES + records.length;
     if (records.length === 0) checkpointBytes ||= length;
   }
   const { identity, groups } = replay;
   if (identity === null || checkpointBytes === 0) throw failures.damaged(whose, length);
-  return { identity, groups, length, checkpointBytes };
+  return { identity, groups, length, checkpointBytes, format };
 }
 
 interface Replayed {

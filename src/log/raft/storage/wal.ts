@@ -3,6 +3,9 @@
  *
  * RA16. After a write has failed nothing more is written or promised: nobody knows what the file holds. A checkpoint
  *       that could not be written or renamed has not touched the file, and is only postponed.
+ *
+ * The first write to a file of an older format is a checkpoint, so that older releases no longer open the folder. If that
+ * is postponed, blocks keep the file's format: an older release would take any others for a torn end, and cut them off.
  */
 import { areSame } from "../../../../machines/raft/configuration.js";
 import type { Write } from "../../../../machines/raft/messages.js";
@@ -10,7 +13,16 @@ import type { RaftMemberError } from "../../../base/errors.js";
 import { failures, type Whose } from "../failures.js";
 import { clusterOf, foundersOf, type Identity } from "../identity.js";
 import { type Disk, DraftError, type ReadableFile } from "./disk.js";
-import { blockOf, checkpointOf, type Contents, encodeWalRecord, isBlank, recordsOf, recover } from "./wal-format.js";
+import {
+  blockOf,
+  checkpointOf,
+  type Contents,
+  encodeWalRecord,
+  isBlank,
+  recordsOf,
+  recover,
+  WAL_FORMAT,
+} from "./wal-format.js";
 
 export interface WalPort {
   readonly disk: Disk;
@@ -30,6 +42,7 @@ export class Wal {
   #sync: Promise<void> = Promise.resolve();
   #length = 0;
   #checkpointBytes = 0;
+  #format: number = WAL_FORMAT;
   /** After a failed checkpoint, the length from which growth causes the next attempt. */
   #retryLength = 0;
   #isSound = false;
@@ -121,6 +134,7 @@ export class Wal {
     await disk.keep(recovered.length);
     this.#length = recovered.length;
     this.#checkpointBytes = recovered.checkpointBytes;
+    this.#format = recovered.format;
     return recovered;
   }
 
@@ -130,7 +144,8 @@ export class Wal {
     const waiting = (this.#syncing = this.#waiting.splice(0));
     // Checkpoints take at most as much writing as what they replace.
     const isLong = this.#length - this.#checkpointBytes > Math.max(options.checkpointBytes, this.#checkpointBytes);
-    const isDue = (isLong && this.#length >= this.#retryLength) || this.#isRewriteWanted;
+    const isOutdated = this.#format < WAL_FORMAT;
+    const isDue = ((isLong || isOutdated) && this.#length >= this.#retryLength) || this.#isRewriteWanted;
     this.#isRewriteWanted = false;
     try {
       const isReplaced = isDue && (await this.#tryCheckpoint());
@@ -164,14 +179,15 @@ export class Wal {
     this.#length = 0;
     await this.#port.disk.replace(this.#blocks(contents));
     this.#checkpointBytes = this.#length;
+    this.#format = WAL_FORMAT;
   }
 
   *#blocks(contents: Contents): Iterable<Uint8Array> {
-    for (const records of checkpointOf(contents)) yield this.#block(records);
+    for (const records of checkpointOf(contents)) yield this.#block(records, WAL_FORMAT);
   }
 
-  #block(records: readonly Uint8Array[]): Uint8Array {
-    const block = blockOf(records, this.#length);
+  #block(records: readonly Uint8Array[], format: number = this.#format): Uint8Array {
+    const block = blockOf(records, this.#length, format);
     this.#length += block.length;
     return block;
   }

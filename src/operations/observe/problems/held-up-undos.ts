@@ -1,7 +1,7 @@
 /**
  * Finds the runs that will fail or were cancelled, and whose undo cannot begin because a step is still open.
  *
- * It reads the steps instead of a mark in the summary, so that it also finds the runs that an earlier release left waiting.
+ * It reads the steps instead of a mark in the summary, which the runs that earlier releases stored do not have.
  */
 import type { RunSummary } from "../../../../machines/workflows/records.js";
 import { mayUndo } from "../../../../machines/workflows/undo-steps.js";

@@ -98,7 +98,7 @@ export class Refill implements RepairedSequence {
   }
 
   get answersPings(): boolean {
-    return this.#channel.takesParts;
+    return this.#channel.isFullPeer;
   }
 
   messageAt(seq: number): Message {

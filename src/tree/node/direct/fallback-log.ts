@@ -9,7 +9,7 @@ const EXPLANATIONS: Readonly<Record<FallbackReason, readonly [level: "debug" | "
   minSyncVersion: ["info", "only the tree can wait for a minSyncVersion"],
   noMember: ["info", "no member can take it"],
   rejected: ["info", "the members that were tried rejected it"],
-  oldRelease: ["warn", "a member runs an older release"],
+  plainMember: ["info", "a member is a plain child, which takes no direct calls"],
   authorizeNotCached: ["warn", "an authorize rule on the way has no authorizeCacheMs"],
   noSession: ["warn", "members do not answer directly: check that they run and, if you use NATS, the NATS permissions"],
 };

@@ -162,7 +162,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
     if (this.members.silent(nowMs).length > 0) return "noSession";
     if (usable.length === 0) tickets.renewSoon(nowMs);
     if (direct.length > 0) return "connecting";
-    return usable.length > 0 ? "oldRelease" : "noMember";
+    return usable.length > 0 ? "plainMember" : "noMember";
   }
 
   #connect(members: readonly RouteMember[], tickets: RouteTickets, nowMs: number): void {

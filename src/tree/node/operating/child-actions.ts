@@ -18,8 +18,7 @@ const SILENCE_POLL_MS = 100;
 /** A hold is to arrive, however slow the way: the end of the session ends the call anyway. */
 const HOLD_MS = 3_600_000;
 
-const ASK_THE_PARENT =
-  "only its parent restarts it: call from outside its subtree, and update the parent if it is older";
+const ASK_THE_PARENT = "only its parent restarts it: call from outside its subtree";
 
 const NO_ANSWER_YET = "it is alive, but has not said whether it allows the restart";
 

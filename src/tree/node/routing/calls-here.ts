@@ -49,8 +49,8 @@ export class CallsHere implements Way {
     this.#calls.cancel(id, sink);
   }
 
-  close(why: string): void {
-    this.#calls.close(why);
+  close(why: string, crashes = 0): void {
+    this.#calls.close(why, crashes);
   }
 
   #run({ id, content }: OutgoingCall): void {

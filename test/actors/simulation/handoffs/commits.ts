@@ -29,12 +29,9 @@ export class Commits {
   readonly lost = new Set<string>();
   readonly #journal: Journal;
   readonly #races: Races;
-  readonly #isEarlier: (version: number) => boolean;
 
-  /** `isEarlier` tells whether the hosts of a version run the previous release. */
-  constructor(journal: Journal, races: Races, isEarlier: (version: number) => boolean) {
+  constructor(journal: Journal, races: Races) {
     this.#races = races;
-    this.#isEarlier = isEarlier;
     this.#journal = journal;
   }
 
@@ -48,11 +45,7 @@ export class Commits {
     for (const { commit, writer } of kept) this.committed(commit, writer);
   }
 
-  committed({ actors = [], deletions = [], messages = [], deadLetters = [] }: Commit, writer: Writer): void {
-    const touched = new Set([...deletions, ...actors.map(({ id }) => id)]);
-    const waiting = this.open.find(({ actor }) => touched.has(actor));
-    if (this.#isEarlier(writer.version) && (waiting !== undefined || deadLetters.length > 0))
-      this.#journal.violated("handoff-rollback", `${writer.name} changed an actor that waits, or gave up a command`);
+  committed({ actors = [], deletions = [], messages = [] }: Commit, writer: Writer): void {
     for (const { data } of messages) this.#command(decodeMessage(data) as Message, writer);
     for (const id of deletions) this.#deleted(id, writer);
     for (const row of actors) this.#stored(row, writer);

@@ -1,6 +1,6 @@
 /**
- * One seed of actors that invoke tasks and workflows. Hosts and the root fail, cancels race results, and some hosts run
- * the previous release. Afterwards each job must end as its actor wanted, and the services must keep nothing of it.
+ * One seed of actors that invoke tasks and workflows. Hosts and the root fail, and cancels race results.
+ * Afterwards each job must end as its actor wanted, and the services must keep nothing of it.
  * Results race time limits and posts. Some runs end with a restore of the actors or of the log, after which no actor may
  * wait for nothing.
  */
@@ -14,11 +14,10 @@ import type { Random } from "../../../../src/base/time/clock.js";
 import { workflows, type WorkflowsOptions } from "../../../../src/workflows.js";
 import { simulatedLog } from "../../../log/simulation/simulated-log.js";
 import { SimulatedServer } from "../../../log/simulation/simulated-server.js";
-import { loadPackedRelease } from "../../../simulation/packed-release.js";
 import type { SeedReport } from "../../../simulation/seed-worker.js";
 import { pick } from "../../../workflows/simulation/dags.js";
 import { MemoryInbox } from "../../memory-inbox.js";
-import { Cluster, type Member, type Program, type Release, ROOT, SKEW_MS } from "../cluster.js";
+import { Cluster, type Member, type Program, ROOT, SKEW_MS } from "../cluster.js";
 import { Database } from "../database.js";
 import { Faults } from "../faults.js";
 import { Journal, type Problem } from "../journal.js";
@@ -26,14 +25,10 @@ import { KeyRetention } from "../key-retention.js";
 import { KIND } from "../machine.js";
 import { Storage } from "../storage.js";
 import { Commits, type CommittedJob } from "./commits.js";
-import { earlierMachine, type Job, jobsMachine } from "./machine.js";
+import { type Job, jobsMachine } from "./machine.js";
 import { Races } from "./races.js";
 import { Workers } from "./workers.js";
 
-type PreviousRelease = Release & { readonly actorKind: typeof actorKind };
-
-/** In a run with rollbacks, the hosts of this version run the previous release, which does not know hand-offs. */
-const EARLIER = 1;
 const IDS = ["a", "b", "c"];
 const ACTS = 14;
 const CALM_MS = 60_000;
@@ -42,8 +37,6 @@ const WAIT = { timeoutMs: 10_000 };
 const TASKS = { endedMax: 1, endedMs: 50, deadMs: 50, interruptionsMax: 1_000 };
 const RUNS: WorkflowsOptions = { retention: { endedMax: 0 }, interruptionsMax: 1_000, drainMs: 100, onError: () => {} };
 const ignore = (): void => {};
-
-let previousRelease: Promise<PreviousRelease> | undefined;
 
 export class HandoffsRun {
   readonly journal: Journal;
@@ -62,12 +55,10 @@ export class HandoffsRun {
   /** The part that is restored from an earlier time, if any. */
   readonly #restored: "actors" | "log" | null;
   readonly #services: readonly ("task" | "run")[];
-  readonly #hasRollbacks: boolean;
   /** The root has room for two tasks, so starts wait. Then every job ends by itself. */
   readonly #isFull: boolean;
   /** How often the step that applies a job's outcome is still to fail. */
   readonly #failures = new Map<string, number>();
-  #previous: PreviousRelease | undefined;
   #calls = 0;
   #workerProcess: SimulatedHost | undefined;
 
@@ -77,22 +68,21 @@ export class HandoffsRun {
     const journal = (this.journal = new Journal(clock));
     const network = (this.#network = new SimulatedNetwork({ clock, random: seededRandom(2 * seed) }));
     const races = (this.#races = new Races(clock, journal));
-    const history = (this.#commits = new Commits(journal, races, (version) => this.#isEarlier(version)));
+    const history = (this.#commits = new Commits(journal, races));
     const keys = new KeyRetention(clock, journal, Infinity);
     const shards = pick(random, [1, 2]);
     this.#seed = seed;
     this.#services = pick(random, [["task"], ["task"], ["run"], ["task", "run"]] as const);
-    this.#hasRollbacks = random() < 0.3;
     this.#isFull = random() < 0.2;
-    this.#restored = this.#hasRollbacks ? null : pick(random, [null, null, null, "actors", "log"] as const);
-    const inbox = (this.#inbox = !this.#hasRollbacks && random() < 0.6 ? new MemoryInbox(shards) : undefined);
+    this.#restored = pick(random, [null, null, null, "actors", "log"] as const);
+    const inbox = (this.#inbox = random() < 0.6 ? new MemoryInbox(shards) : undefined);
     this.#database = new Database({ clock, random, journal, history, keys, shards, inbox });
     const storage = new Storage(this.#database);
     this.#server = new SimulatedServer(clock, random, { added: ignore, cut: ignore });
     this.#workers = new Workers(history, journal, races);
     const limits = {
       maxAwake: pick(random, [1, 100]),
-      ...(!this.#hasRollbacks && { heldResultsMax: pick(random, [1, 100]) }),
+      heldResultsMax: pick(random, [1, 100]),
     };
     const cluster = new Cluster({
       clock,
@@ -105,18 +95,16 @@ export class HandoffsRun {
     });
     this.#cluster = cluster;
     this.#faults = new Faults({ clock, network, random, journal, storage, cluster });
-    const chosen = { services: this.#services, hasRollbacks: this.#hasRollbacks, isFull: this.#isFull, limits };
+    const chosen = { services: this.#services, isFull: this.#isFull, limits };
     journal.note(`scenario hand-offs: ${JSON.stringify(chosen)}`);
   }
 
   async run(): Promise<SeedReport> {
-    if (this.#hasRollbacks) this.#previous = await (previousRelease ??= loadPackedRelease("13405a03"));
     const worker = await this.#start();
     const restore = await this.#shake(worker);
     const endedAtMs = this.#clock.now();
     this.#faults.end();
     if (this.#restored !== null) return await this.#recover(restore);
-    for (const host of this.#cluster.hosts) if (this.#isEarlier(host.version)) this.#cluster.start(host.role);
     await this.#eventually(() => this.#unapplied() ?? this.#restless());
     const recoveryMs = this.#clock.now() - endedAtMs;
     await this.#eventually(() => this.#undeleted() ?? this.#workers.unfinished());
@@ -164,10 +152,6 @@ export class HandoffsRun {
     return (this.#cluster.clients[0] as Member).actors;
   }
 
-  #isEarlier(version: number): boolean {
-    return this.#hasRollbacks && version === EARLIER;
-  }
-
   #program(): Program {
     const server = this.#server;
     server.isCalm = true;
@@ -184,10 +168,7 @@ export class HandoffsRun {
     });
     return {
       hosting: (process) => hosting({ ...simulatedLog(server, process, { cutUntilMs: 0 }), silenceMs: 1_000 }, options),
-      releaseOf: (version) => (this.#isEarlier(version) ? this.#previous : undefined),
       kind: (member, node) => {
-        if (this.#previous !== undefined && member.version === EARLIER)
-          return this.#previous.actorKind(KIND, earlierMachine(), { deliveryTimeoutMs: 100 });
         const executors = this.#workers.executors(node, { isSafe: false });
         workflows(node, {
           ...RUNS,
@@ -201,7 +182,6 @@ export class HandoffsRun {
 
   /** Returns the worker's node, which no fault is aimed at. */
   async #start(): Promise<Node> {
-    this.#cluster.version = EARLIER + 1;
     for (const role of [ROOT, "h0", "h1", "c0"]) this.#cluster.start(role);
     this.#workerProcess = this.#network.host(`worker@${this.#cluster.processes}`);
     const { transport, clock, random } = this.#workerProcess;
@@ -233,12 +213,9 @@ export class HandoffsRun {
 
   #harm(): void {
     const cluster = this.#cluster;
-    const choice = this.#random();
-    if (choice < 0.2) {
+    if (this.#random() < 0.2) {
       this.journal.note("fault: the root is killed");
       cluster.kill(cluster.members.get(ROOT) as Member, 10);
-    } else if (choice < 0.7 && this.#hasRollbacks) {
-      for (const { role } of cluster.hosts.slice(pick(this.#random, [0, 1]))) cluster.start(role, EARLIER);
     } else this.#faults.harm();
   }
 
@@ -254,7 +231,7 @@ export class HandoffsRun {
     const job: Job = { op: `op${this.#calls}`, ms, fails: ms !== null && random() < 0.15 };
     const src = pick(random, this.#services);
     const isSpawned = random() < 0.4;
-    if (!isSpawned && !this.#hasRollbacks && random() < 0.5) return this.#race(id, src, job, worker);
+    if (!isSpawned && random() < 0.5) return this.#race(id, src, job, worker);
     if (random() < 0.2) this.#failures.set(job.op, pick(random, [1, 2]));
     const spawned = src === "task" && random() < 0.5 ? "otherTask" : src;
     this.#send(id, isSpawned ? { type: "spawn", src: spawned, job } : { type: src, job });

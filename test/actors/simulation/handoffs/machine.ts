@@ -46,8 +46,8 @@ const order = workflow("order", operation<{ op: string; job: Job }, object>())
   .returns(({ resultOf }) => resultOf("ship") as never);
 
 const LOGIC: Readonly<Record<string, AnyActorLogic>> = {
-  task: fromTask(work, { attempts: 1 }),
-  otherTask: fromTask(otherWork, { attempts: 1 }),
+  task: fromTask(work, { retry: { maxAttempts: 1 } }),
+  otherTask: fromTask(otherWork, { retry: { maxAttempts: 1 } }),
   run: fromWorkflow(order, ({ job }) => ({ cancelMode: job.ms === null ? "immediate" : "graceful" })),
 };
 
@@ -129,14 +129,4 @@ export function jobsMachine(applying: (op: string) => void): AnyStateMachine {
     },
   };
   return createMachine(config as never, { actors: LOGIC, delays: { limit: ({ event }) => event["job"].limitMs } });
-}
-
-/** The machine before it had jobs. */
-export function earlierMachine(): AnyStateMachine {
-  return createMachine({
-    context: INITIAL,
-    initial: "idle",
-    states: { idle: {}, task: {}, run: {} },
-    on: { leave: ".idle" },
-  });
 }

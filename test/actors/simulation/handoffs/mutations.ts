@@ -132,16 +132,4 @@ export const HANDOFF_BUGS: readonly Bug[] = [
     "await this.#runs.holdAgain(start.id, hold);",
     "",
   ],
-  [
-    "handoff-given-up",
-    "the previous release gives up the commands that it cannot deliver",
-    "src/actors/shard/handoffs/handoff-commands.ts",
-    "const NEVER_MS = 8_640_000_000_000_000;",
-    "const NEVER_MS = 0;",
-    {
-      file: "src/actors/shard/messages/outbox-queue.ts",
-      find: "clock.wallNow() < sentAtMs + deliveryTimeoutMs",
-      replace: "sentAtMs === 0 || clock.wallNow() < sentAtMs + deliveryTimeoutMs",
-    },
-  ],
 ];

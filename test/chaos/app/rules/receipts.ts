@@ -12,7 +12,6 @@ export function isReceipt({ start }: Execution): boolean {
 /** Promise 1: each applied event has exactly one task, and no other event has any. */
 export function* checkReceipts(history: History, events: readonly string[]): Iterable<Finding> {
   const situation = "an enqueued task";
-  if (history.of("enqueues").length === 0) return;
   const expected = new Set(events.map(receiptOf));
   for (const { start } of history.executions.filter(isReceipt))
     if (!expected.has(start.work)) yield broken(situation, `${start.work} ran, but its step is not stored`, [start]);
@@ -27,7 +26,6 @@ export function* checkReceipts(history: History, events: readonly string[]): Ite
 
 /** Promise 3: a replica runs no more receipts than their slots, and a receipt waits for no other slot. */
 export function* checkOwnSlots(history: History, isolated: readonly Span[]): Iterable<Finding> {
-  if (history.of("enqueues").length === 0) return;
   const receipts = history.executions.filter(isReceipt);
   // A handler that has lost its lease has lost its slot too.
   yield* checkLimit(receipts.filter(({ abort }) => abort === undefined));

@@ -46,12 +46,6 @@ export function drawPrograms(seed: number): Program[] {
   return [...programs, drawSites(new Dice(seed)), ...lists];
 }
 
-/** Releases before 0.9.0 have no events between machines, and no listed children. 0.9.0 has no `nodeChildren`. */
-export function canRun({ api }: Build, { kind }: Program): boolean {
-  if (kind === "lists") return "nodeChildren" in api;
-  return kind !== "machines" || "sendToNode" in api;
-}
-
 /** Runs must not overlap, because each replaces `Math.random`, which is the source of some ids and jitter. */
 export async function runProgram(build: Build, program: Program, timing: number): Promise<Measures> {
   const { random } = Math;

@@ -3,7 +3,7 @@
  * root changes and the table's statements are late or fail. Each accepted task must start once, unless it is cancelled.
  * Tasks under one limit keep their order, and the worker is not left idle while a task is due. Some attempts fail, and
  * their tasks keep count of them wherever they wait. With an even seed, tasks also snooze and are rescheduled.
- * `EndedUsers` uses the tasks that have ended. Every third seed sends its bulk calls as a client of 0.6.0 does.
+ * `EndedUsers` uses the tasks that have ended.
  */
 import { NO_CREATOR, NOT_CREATED } from "../../../../machines/tasks/backlog/contract.js";
 import type { TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
@@ -13,7 +13,7 @@ import type { Random } from "../../../../src/index.js";
 import { seededRandom, SimulatedClock } from "../../../../src/testing/index.js";
 import type { BrokenRule, SeedReport } from "../../../simulation/seed-worker.js";
 import { pick } from "../../../coordination/simulation/stage.js";
-import { bulkById, bulkInSweeps } from "./bulk-calls.js";
+import { bulkById } from "./bulk-calls.js";
 import { EndedUsers } from "./ended-users.js";
 import { type Accepted, answerIn } from "./model.js";
 import { comesBefore, type Creation } from "./order.js";
@@ -45,7 +45,6 @@ export class BacklogRun {
   readonly #random: Random;
   readonly #clock = new SimulatedClock();
   readonly #table: SimulatedTable;
-  readonly #bulk: typeof bulkById;
   readonly #roots: Roots;
   readonly #ended: EndedUsers;
   readonly #accepted = new Map<string, Accepted>();
@@ -65,7 +64,6 @@ export class BacklogRun {
     this.#random = random;
     this.#table = new SimulatedTable(clock, random);
     const port = { clock, random, table: this.#table, breaks: (what: string) => this.breaks(what) };
-    this.#bulk = seed % 3 === 2 ? bulkInSweeps : bulkById;
     this.#roots = new Roots({
       ...(seed % 5 === 0 && { slowShare: 0.4 }),
       ...port,
@@ -123,7 +121,7 @@ export class BacklogRun {
     const failures = this.#failures ?? [];
     this.#failures = null;
     await Promise.all(failures);
-    await this.#ended.redriveDead(this.#bulk);
+    await this.#ended.redriveDead();
     this.#table.isCalm = true;
     this.#idleSinceMs = this.#clock.now();
     await this.#drain(SERVED);
@@ -287,7 +285,7 @@ export class BacklogRun {
     for (const task of targets) if (task.fate === "runs") task.fate = "either";
     this.#sweeps += 1;
     const request = { action: "cancel", filter: { state: null, taskType: "bulk" }, reason: "", limit: 2 } as const;
-    await this.#bulk(this.#roots, request);
+    await bulkById(this.#roots, request);
     for (const task of targets) task.fate = "cancelled";
     this.#sweeps -= 1;
   }

@@ -1,4 +1,4 @@
-/** Bulk calls as a client sends them: by id, or in the steps of a client of 0.6.0. Both return how many tasks changed. */
+/** A bulk call as a client sends it. It returns how many tasks changed. */
 import type { SweepRest } from "../../../../machines/tasks/requests.js";
 import type { Outcome } from "../../../../src/coordination/host/host-contract.js";
 import type { BulkRequest } from "../../../../src/tasks/client/bulk-order.js";
@@ -28,19 +28,6 @@ export async function bulkById(roots: Roots, request: Request, afterStep = (): v
       ids = ids.slice(applied.handled);
     }
     rest = page.rest;
-  } while (rest !== null);
-  return count;
-}
-
-export async function bulkInSweeps(roots: Roots, request: Request, afterStep = (): void => {}): Promise<number> {
-  let rest: SweepRest | null = null;
-  let count = 0;
-  do {
-    const outcome: Outcome = await roots.send({ type: "task.sweep", ...request, rest });
-    const answer = answerIn<"task.swept">(outcome);
-    count += answer?.count ?? 0;
-    rest = answer?.rest ?? null;
-    afterStep();
   } while (rest !== null);
   return count;
 }

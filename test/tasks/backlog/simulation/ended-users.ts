@@ -7,7 +7,7 @@ import type { TaskRequest } from "../../../../machines/tasks/requests.js";
 import type { Outcome } from "../../../../src/coordination/host/host-contract.js";
 import type { Random } from "../../../../src/index.js";
 import { pick } from "../../../coordination/simulation/stage.js";
-import type { bulkById } from "./bulk-calls.js";
+import { bulkById } from "./bulk-calls.js";
 import { type Accepted, answerIn } from "./model.js";
 import type { Roots } from "./roots.js";
 import type { SimulatedTable } from "./simulated-table.js";
@@ -48,12 +48,12 @@ export class EndedUsers {
   }
 
   /** Call it while no task can die, and no other operation runs. */
-  async redriveDead(bulk: typeof bulkById): Promise<void> {
+  async redriveDead(): Promise<void> {
     const { roots, accepted, random } = this.#port;
     const dead = [...accepted.values()].filter(({ end }) => end === "dead");
     for (const task of dead) this.#port.revive(task);
     const request = { action: "redrive", filter: { state: "dead" }, reason: "", limit: 1 } as const;
-    const count = await bulk(roots, request, () => {
+    const count = await bulkById(roots, request, () => {
       if (random() < 0.2) roots.elect();
     });
     if (count !== dead.length) this.#port.breaks("a bulk redrive misses dead tasks");
@@ -108,7 +108,7 @@ export class EndedUsers {
   readonly #delete = (id: string, task: Accepted): Promise<void> => {
     if (this.#repeated.has(id)) return Promise.resolve();
     this.#toDelete.add(id);
-    return this.#send({ type: "task.delete", task: id, id: "", reason: "" }, (outcome) => {
+    return this.#send({ type: "task.delete", task: id, reason: "" }, (outcome) => {
       const existed = answerIn<"task.deleted">(outcome)?.existed === true;
       if (existed !== (task.end !== null && task.end !== "deleted"))
         this.#port.breaks(`${id} is ${existed ? "deleted in a wrong state" : "not found for its deletion"}`);

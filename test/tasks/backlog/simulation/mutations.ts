@@ -132,13 +132,6 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
         (board.task(id).replace ?? board.task(id).debounce) !== null).length`,
   },
   {
-    name: "sweep-skips-backlog",
-    bug: "a bulk cancellation ends with the first page of the backlog",
-    file: "machines/tasks/backlog/client-requests.ts",
-    find: "(rest === null || rest.isInBacklog === true)",
-    replace: "rest === null",
-  },
-  {
     name: "selection-skips-rows",
     bug: "a bulk cancellation by id selects only one page of each lane",
     file: "machines/tasks/bulk-by-id.ts",

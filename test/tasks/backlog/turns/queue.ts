@@ -12,7 +12,14 @@ import type {
   LoadedRows,
   NewRow,
 } from "../../../../machines/tasks/backlog/contract.js";
-import type { Assignment, TaskAnswer, TaskNotice, TaskRequest } from "../../../../machines/tasks/requests.js";
+import type {
+  Assignment,
+  RequestOf,
+  SweepRest,
+  TaskAnswer,
+  TaskNotice,
+  TaskRequest,
+} from "../../../../machines/tasks/requests.js";
 import { fullNotice } from "../../../../machines/tasks/short-forms.js";
 import { tasksMachine } from "../../../../machines/tasks/tasks.js";
 import { indexed } from "../../../../src/tasks/backlog/needs.js";
@@ -54,9 +61,19 @@ export class Queue {
   send(request: TaskRequest): TaskAnswer | null {
     this.#nowMs += 1;
     const answer = this.#decide(request, this.#load(request));
-    if (request.type === "task.sweep" && answer?.type === "task.swept" && answer.rest !== null)
-      return this.send({ ...request, rest: answer.rest });
+    if (request.type === "task.sweep" && answer?.type === "bulk.begun") this.#continueBulk(request, answer.rest);
     return answer;
+  }
+
+  #continueBulk(call: RequestOf<"task.sweep">, rest: SweepRest | null): void {
+    const page = this.send({ ...call, type: "bulk.select", rest });
+    if (page?.type !== "bulk.selected") throw new Error("the root has rejected a selection");
+    for (let { ids } = page; ids.length > 0;) {
+      const applied = this.send({ ...call, type: "bulk.apply", ids: ids.slice(0, call.limit), untilMs: page.untilMs });
+      if (applied?.type !== "bulk.applied") throw new Error("the root has rejected a page of ids");
+      ids = ids.slice(applied.handled);
+    }
+    if (page.rest !== null) this.#continueBulk(call, page.rest);
   }
 
   changeRoot(): void {

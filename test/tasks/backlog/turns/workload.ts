@@ -131,7 +131,6 @@ export class SeededWorkload implements Workload {
       filter: { state: fate },
       reason: "",
       limit: 9,
-      rest: null,
     });
     return tick;
   }
@@ -149,7 +148,7 @@ export class SeededWorkload implements Workload {
       case "cancel":
         this.optional.add(id);
         this.#at(tick, { type: "task.cancel", id, reason: "" });
-        return this.#at(tick, { type: "task.delete", task: id, id: "", reason: "" });
+        return this.#at(tick, { type: "task.delete", task: id, reason: "" });
       case "resolve":
         this.optional.add(id);
         return this.#at(tick, { type: "task.resolve", id });
@@ -174,7 +173,7 @@ export class SeededWorkload implements Workload {
       });
     }
     const filter = { state: null, taskType: "video" };
-    this.#at(tick + 6, { type: "task.sweep", action: "cancel", filter, reason: "", limit: 9, rest: null });
+    this.#at(tick + 6, { type: "task.sweep", action: "cancel", filter, reason: "", limit: 9 });
   }
 
   #at(tick: number, action: Action): void {

@@ -186,7 +186,7 @@ function About({ row, detail }: { row: TreeRow; detail: NodeDetail | null }) {
         "In this state for": detail && duration(detail.atMs - detail.enteredAtMs),
         Epoch: epochText(row.epoch),
         Version: row.version,
-        Process: detail?.process && `${detail.process.hostname}, pid ${detail.process.pid}`,
+        Process: detail && `${detail.process.hostname}, pid ${detail.process.pid}`,
         Serves: row.serves.filter(isOfApplication).join(", "),
         Machine: runsMachine(row) && <a href={href("machine", row.path)}>Its statechart, events and timers</a>,
         "Machine's state": row.machineState,

@@ -2,7 +2,7 @@
  * Logs an _unknown event_: one from another machine for which the receiver has no transition in any state. XState ignores
  * it without a trace. A receiver with a schema is not checked, because the schema rejects or renames what it does not know.
  *
- * UEV1. Only a likely misspelling is a warning. Any other event may be meant for other receivers, or for a newer release.
+ * UEV1. Only a likely misspelling is a warning. Any other event may be meant for other receivers, or a later deploy.
  * UEV2. The nodes of one transport log a type once for all machines with the same id and events, within a bound.
  */
 import type { AnyStateMachine } from "xstate";

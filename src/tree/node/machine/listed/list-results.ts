@@ -67,7 +67,7 @@ export class ListResults {
       const entries = [...readEntries(before).entries.values()];
       return entries.filter((entry) => this.#records.hasStarted(entry) || finder.find(entry.id) !== undefined);
     } catch {
-      // A function that was written for 0.10.0 may not expect a final snapshot.
+      // The function need not expect a final snapshot, and must not turn a finish into a crash.
       return before;
     }
   }

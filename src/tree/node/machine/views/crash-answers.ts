@@ -1,4 +1,4 @@
-/** Answers a question that has `withCrash` from the kept evidence. Any other question gets what it got from 0.11.0. */
+/** Answers a question that has `withCrash` from the kept evidence. Any other, such as a probe's, fails for a crashed machine. */
 import { propertyOf } from "../../../../base/mishaps.js";
 import type { OutgoingCall } from "../../../calls/call-entry.js";
 import { decodeEvidence, keptEvidence, type KeptEvidence } from "../../../crash/evidence-store.js";
