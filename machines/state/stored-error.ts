@@ -7,7 +7,7 @@ export interface StoredError {
   readonly code?: string;
   /** The first lines of the stack trace. */
   readonly stack?: string;
-  /** The `details` of a `HandlerError`, the `reason` of a `RequestRefusedError`, or the fields of a thrown plain object. */
+  /** The `details` of a `HandlerError`, the `reason` of a `RequestRefusedError`, the fields of a thrown object, or a cause that is no error. */
   readonly details?: unknown;
   readonly cause?: StoredError;
   /** The first parts of an `AggregateError`. */

@@ -84,9 +84,9 @@ function expand(run: Run, group: Step, { over, nameBy }: StepMap): void {
   if (typeof found === "string") return refuse(found);
   const clash =
     group.definition.undo === undefined
-      ? undefined
-      : found.names?.find((name) => `${name}]`.endsWith(`]${UNDO_SUFFIX}`));
-  if (clash !== undefined) return refuse(`the element name ${clash} (map.nameBy) is reserved for an undo step`);
+      ? -1
+      : (found.names ?? []).findIndex((name) => `${name}]`.endsWith(`]${UNDO_SUFFIX}`));
+  if (clash !== -1) return refuse(`the name of element ${clash} (map.nameBy) is reserved for an undo step`);
   const total = run.steps.byId.size + (found.names ?? found.elements ?? []).length;
   if (total > STEPS_MAX) return refuse(`a run has at most ${STEPS_MAX} steps, got ${total}; map over batches`);
   run.move(group, "step.started", { startedMs: run.nowMs, ...found });
@@ -102,7 +102,8 @@ function elementsOf(elements: unknown, nameBy: StepMap["nameBy"]): StepFields | 
     const given = nameBy === true ? element : partOf(element, nameBy);
     const name = typeof given === "number" ? String(given) : asJson(given);
     if (!isName(name)) return `the name of element ${names.size} (map.nameBy) must be a number or ${NAME_RULE}`;
-    if (names.has(name)) return `two elements have the name ${name} (map.nameBy)`;
+    if (names.has(name))
+      return `elements ${[...names].indexOf(name)} and ${names.size} have the same name (map.nameBy)`;
     names.add(name);
   }
   return { elements, names: [...names] };

@@ -1,4 +1,5 @@
 /** A run as users see it, and why it does not go on. */
+import { unquotedMessage } from "../state/quoted-data.js";
 import { ADVICE, type Remedy } from "../state/remedies.js";
 import { spokenDuration } from "../state/spoken-duration.js";
 import { failuresOf, verdictOn } from "./advance.js";
@@ -184,7 +185,8 @@ function explainOwner({ summary: { owner, dueMs, isParked }, nowMs }: Run, orche
 
 function explainStep(run: Run, step: Step): string {
   const { status, error, failures = 0, dueMs = 0, reason, by } = step.record;
-  if (status === "failed") return `has failed: ${error?.message}${step.undone === null ? "" : `; ${ADVICE.retryUndo}`}`;
+  if (status === "failed")
+    return `has failed: ${unquotedMessage(error)}${step.undone === null ? "" : `; ${ADVICE.retryUndo}`}`;
   if (step.undone !== null && (status === "upstream_failed" || step.verdict === "wait"))
     return "waits for an earlier undo step";
   if (status === "running") {
@@ -202,7 +204,7 @@ function explainStep(run: Run, step: Step): string {
   if (status === "waiting" && step.signal === undefined) return explainWait(step);
   if (status === "retrying" && reason !== undefined) return `is snoozed for ${spokenDuration(dueMs - run.nowMs)}`;
   if (status === "retrying")
-    return `is tried again in ${spokenDuration(dueMs - run.nowMs)}; attempt ${failures} failed: ${error?.message}`;
+    return `is tried again in ${spokenDuration(dueMs - run.nowMs)}; attempt ${failures} failed: ${unquotedMessage(error)}`;
   if (verdictOn(run, step) === "wait") {
     if (step.record.isCleanup === true)
       return "cleans up once the steps before it and the cancelled attempts have ended";

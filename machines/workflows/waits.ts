@@ -1,8 +1,10 @@
 /** Steps that wait without an executor: for a time (`sleep`), a signal (`signal`), or one of several (`firstOf`). */
+import { shapeOf } from "../state/value-shape.js";
+import { exceedsBytes } from "../state/value-size.js";
 import { DURATION_MAX_MS, parseTime, TIME_RULE } from "./times.js";
 import type { StepDefinition } from "./definition.js";
-import { partOf } from "./references.js";
-import { stepError } from "./retry.js";
+import { isReference, partOf } from "./references.js";
+import { stepError, type StepError } from "./retry.js";
 import type { Run } from "./run.js";
 import type { Step } from "./step.js";
 import { asJson, isDate } from "./typed-values.js";
@@ -17,6 +19,9 @@ export interface FirstSignal<Name extends string = string, Value = unknown> {
 export const TIMEOUT = "timeout";
 
 export const SLEEP_RULE = `a duration of 0 to ${DURATION_MAX_MS} milliseconds, or ${TIME_RULE}`;
+
+/** An error is copied with each change of its step, so it leaves out a larger value. */
+const DETAILS_BYTES_MAX = 2_000;
 
 /** Returns when a sleep that starts at `nowMs` ends, or null if `sleep` breaks `SLEEP_RULE`. */
 export function wakeTimeOf(sleep: unknown, nowMs: number): number | null {
@@ -36,11 +41,18 @@ export function beginWait(run: Run, step: Step): void {
     });
   const given = run.fill(step, sleep);
   const dueMs = wakeTimeOf(given, startedMs);
-  if (dueMs === null) {
-    const message = `step ${step.id}: sleep must be ${SLEEP_RULE}, got ${JSON.stringify(asJson(given)).slice(0, 80)}`;
-    run.move(step, "step.failed", { startedMs, error: stepError("INVALID_SLEEP", message) });
-  } else if (dueMs <= startedMs) run.move(step, "step.completed", { startedMs });
+  if (dueMs === null) run.move(step, "step.failed", { startedMs, error: invalidSleep(step, given) });
+  else if (dueMs <= startedMs) run.move(step, "step.completed", { startedMs });
   else run.move(step, "step.awaited", { startedMs, dueMs });
+}
+
+/** The details have the value under the names by which the step refers to it, so that the dashboard's `hide` finds it. */
+function invalidSleep({ id, definition: { sleep } }: Step, given: unknown): StepError {
+  const error = stepError("INVALID_SLEEP", `step ${id}: sleep must be ${SLEEP_RULE}, got ${shapeOf(given)}`);
+  const value = asJson(given);
+  if (exceedsBytes(value, DETAILS_BYTES_MAX)) return error;
+  const names = isReference(sleep) ? sleep.$from.slice(1) : [];
+  return { ...error, details: names.reduceRight((inner: unknown, name) => ({ [name]: inner }), value) };
 }
 
 /** Completes a waiting step that is not paused, if its signal has come or its sleep is over. */

@@ -5,6 +5,7 @@ import type { CommandStatus } from "../../machines/node/command.js";
 import type { BarrierNotice, BreakReason } from "../../machines/barriers/requests.js";
 import type { Cycle } from "../../machines/locks/deadlock.js";
 import type { Refusal } from "../../machines/state/log-machine.js";
+import { unquotedMessage } from "../../machines/state/quoted-data.js";
 import { ADVICE } from "../../machines/state/remedies.js";
 import type { StoredError } from "../../machines/state/stored-error.js";
 import type { TaskEnd } from "../../machines/tasks/requests.js";
@@ -288,10 +289,13 @@ export class MachineError extends FractalTreeError {
   declare readonly code: MachineErrorCode;
   /** The path of the machine's node. */
   readonly path: string;
+  /** With `MACHINE_CRASHED`, the fields of the thrown object, if it was no error and had no message. */
+  declare readonly details?: unknown;
 
-  constructor(code: MachineErrorCode, path: string, problem: string, options?: ErrorOptions) {
+  constructor(code: MachineErrorCode, path: string, problem: string, options?: ErrorOptions & { details?: unknown }) {
     super(code, `the machine at ${path}: ${problem}`, options);
     this.path = path;
+    if (options?.details !== undefined) this.details = options.details;
   }
 }
 
@@ -847,7 +851,9 @@ export class ExecutionError extends OrchestrationError {
     const [first = ""] = failed;
     const where = `step ${first}${failed.length > 1 ? ` and ${failed.length - 1} more` : ""}`;
     const what =
-      status === "failed" ? `run ${id} failed at ${where}: ${steps[first]?.error?.message}` : `run ${id} was ${status}`;
+      status === "failed"
+        ? `run ${id} failed at ${where}: ${unquotedMessage(steps[first]?.error)}`
+        : `run ${id} was ${status}`;
     super(
       "WORKFLOW_FAILED",
       undo === "failed" ? `${what}; step ${failed.at(-1)} failed too, so ${ADVICE.retryUndo}` : what,

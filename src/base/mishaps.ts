@@ -6,6 +6,7 @@
  */
 
 import { types } from "node:util";
+import { shapeOf } from "../../machines/state/value-shape.js";
 import { runDetached } from "./async-context.js";
 import { deliverIfExiting } from "./logging/last-warnings.js";
 import { safeLine, safeStack } from "./logging/safe-text.js";
@@ -94,17 +95,41 @@ export function toError(thrown: unknown): Error {
   } catch {
     // It throws when it is looked at.
   }
-  return new Error(textOf(thrown));
+  const printed = printedDataOf(thrown);
+  return printed === null ? new Error(textOf(thrown)) : new Error(textOf(thrown), { cause: printed });
 }
 
-/** An error's message, or what was thrown instead as text. */
+/** An error's message, or what was thrown instead as text. Of an object without a message, it gives only the shape. */
 export function textOf(thrown: unknown): string {
+  if (isThrownData(thrown)) return shapeOf(thrown);
   const message = propertyOf(thrown, "message");
   if (typeof message === "string" && message !== "") return message;
+  return stringOf(thrown) ?? "unknown error";
+}
+
+/** Whether a thrown value is an object that is no error and has no message, such as a response's body. */
+export function isThrownData(thrown: unknown): thrown is object {
+  if (typeof thrown !== "object" || thrown === null) return false;
+  const message = propertyOf(thrown, "message");
+  if (typeof message === "string" && message !== "") return false;
   try {
-    return String(thrown);
+    return !types.isNativeError(thrown) && !(thrown instanceof Error);
   } catch {
-    return "unknown error";
+    return true;
+  }
+}
+
+/** Returns how thrown data prints itself, as an array or a URL does, or null. It is for the log and `details`, not for a message. */
+export function printedDataOf(thrown: unknown): string | null {
+  const printed = isThrownData(thrown) ? stringOf(thrown) : null;
+  return printed === null || printed === "" || printed.includes("[object ") ? null : shortened(printed);
+}
+
+function stringOf(value: unknown): string | null {
+  try {
+    return String(value);
+  } catch {
+    return null;
   }
 }
 

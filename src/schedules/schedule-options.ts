@@ -8,6 +8,7 @@ import type {
   ScheduleTiming,
 } from "../../machines/schedules/requests.js";
 import type { Workflow, WorkflowDefinition } from "../../machines/workflows/definition.js";
+import { invalidData } from "../base/data-checks.js";
 import { InvalidOptionError } from "../base/errors.js";
 import { propertyOf, textOf } from "../base/mishaps.js";
 import type { Given } from "../tree/node/options/operation.js";
@@ -265,5 +266,5 @@ async function variablesOf(schema: StandardSchemaV1 | null, variables: unknown):
   if (schema === null) return variables;
   const result = await schema["~standard"].validate(variables ?? {});
   if (result.issues === undefined) return result.value;
-  throw new InvalidOptionError("variables", variables, `valid for the workflow (${describeIssues(result.issues)})`);
+  throw invalidData("variables", variables, `valid for the workflow (${describeIssues(result.issues)})`);
 }

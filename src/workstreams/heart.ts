@@ -1,7 +1,7 @@
 /** An attempt's heartbeats, and its answers to the guardian. */
 import { bytesOfData } from "../../machines/state/plain-data.js";
 import { type GuardianQuery, STATUS_BYTES_MAX } from "../../machines/workstreams/requests.js";
-import { InvalidOptionError } from "../base/errors.js";
+import { invalidData } from "../base/data-checks.js";
 import { callListener, surface } from "../base/mishaps.js";
 import { callable } from "../base/option-checks.js";
 import type { AttemptPort } from "./attempt-port.js";
@@ -89,5 +89,5 @@ export class Heart {
 function checked(status: unknown): unknown {
   const copy = copyOf("status", status);
   if (bytesOfData(copy) <= STATUS_BYTES_MAX) return copy;
-  throw new InvalidOptionError("status", status, `plain data of at most ${STATUS_BYTES_MAX} bytes`);
+  throw invalidData("status", status, `plain data of at most ${STATUS_BYTES_MAX} bytes`);
 }

@@ -178,7 +178,7 @@ it("maps no element, and says what is wrong with a list", async () => {
     flows.run([{ id: "echo", map: { over: variable("list"), nameBy: true } }], { variables: { list } });
   expect((await run([])).output).toEqual({ echo: [] });
   await expect(run(7)).rejects.toThrow("map.over must be a list, got number");
-  await expect(run(["a", "a"])).rejects.toThrow("two elements have the name a");
+  await expect(run(["a", "a"])).rejects.toThrow("elements 0 and 1 have the same name");
   await expect(run(["a", "\n"])).rejects.toThrow("the name of element 1");
 });
 

@@ -1,5 +1,6 @@
 /** Checks what a machine gives to a task or workflow, within the step that starts it. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { invalidData } from "../../base/data-checks.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
 import { record, knownKeys } from "../../base/option-checks.js";
@@ -14,7 +15,7 @@ export function checkInputNow(what: string, schema: StandardSchemaV1 | null, inp
   if (result === undefined) return;
   if ("then" in result) return void result.then(undefined, () => {});
   if (result.issues !== undefined)
-    throw new InvalidOptionError("input", input, `valid for ${what} (${describeIssues(result.issues)})`);
+    throw invalidData("input", input, `valid for ${what} (${describeIssues(result.issues)})`);
 }
 
 /** @throws InvalidOptionError, what the function throws */

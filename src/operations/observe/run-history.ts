@@ -1,4 +1,5 @@
 /** The history of a run as people read it: one list of events, and for each step the spans of time in which it ran or waited. */
+import { unquotedMessage } from "../../../machines/state/quoted-data.js";
 import { hasEnded, type StepStatus } from "../../../machines/workflows/lifecycles.js";
 import type { RunChange, StepRecord } from "../../../machines/workflows/records.js";
 import type { StepState } from "../../../machines/workflows/views.js";
@@ -57,7 +58,7 @@ export class RunHistory {
     // Only a snooze gives a retry a reason.
     const shown = status === "retrying" && reason !== undefined ? "waiting" : status;
     moveOn(before.spans, shown, atMs);
-    const message = shown === "failed" || shown === "retrying" ? error?.message : reason;
+    const message = shown === "failed" || shown === "retrying" ? unquotedMessage(error) : reason;
     this.entries.push({ version, atMs, what: `step.${shown}`, step: id, by, message });
   }
 }

@@ -4,9 +4,11 @@ import type { Assignment } from "../../../machines/tasks/requests.js";
 import { toError } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
+import { withDataInMessages } from "../../tree/protocol/stored-error.js";
 
 /** The failure of an awaited task is a warning. Its actor or run logs an error if it does not handle the failure. */
-export function logFailure(node: Endpoint, assignment: Assignment, thrown: unknown, { message }: StoredError): void {
+export function logFailure(node: Endpoint, assignment: Assignment, thrown: unknown, stored: StoredError): void {
+  const { message } = withDataInMessages(stored);
   const { id, type, attempt, worker, actor } = assignment;
   const err = toError(thrown) === thrown ? thrown : new Error(message);
   const logger = coreOf(node)?.log;

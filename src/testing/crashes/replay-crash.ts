@@ -9,7 +9,7 @@ import { WrongStateError } from "../../base/errors.js";
 import { propertyOf, shortened } from "../../base/mishaps.js";
 import { flag, known, record } from "../../base/option-checks.js";
 import { type CrashReport, REST } from "../../tree/crash/crash-report.js";
-import { messageOf } from "../../tree/crash/make-report.js";
+import { isReportedAs, messageOf } from "../../tree/crash/make-report.js";
 import { describeMachine, hasTransitionFor } from "../../tree/statechart/describe.js";
 import type { MachineView } from "../../tree/statechart/view.js";
 import { assertSupportedMachine } from "../../tree/statechart/xstate-version.js";
@@ -126,7 +126,8 @@ class Replay {
     // Reading an error's stand-in would add a gap.
     const gaps = this.#gaps.size > 0 ? this.#gapsText() : null;
     const message = messageOf(thrown);
-    if (message !== error.message) return this.#cannotTell(gaps ?? `it fails with another error: ${message}`, thrown);
+    if (!isReportedAs(thrown, error.message))
+      return this.#cannotTell(gaps ?? `it fails with another error: ${message}`, thrown);
     if (thrownBy !== "actor") return thrown;
     const cause = Object.assign(new Error(), error);
     return new Error(`no onError takes this error of an actor, which a replay does not run: ${message}`, { cause });

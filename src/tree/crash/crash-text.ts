@@ -1,5 +1,5 @@
-/** Describes what has crashed a machine. Clients of web services often reject with a record, whose text is `[object Object]`. */
-import { propertyOf, shortened, textOf } from "../../base/mishaps.js";
+/** Describes what has crashed a machine. Clients of web services often reject with a record, whose values no message may hold. */
+import { isThrownData, printedDataOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { isSecretName, redactSecrets } from "../../base/secrets.js";
 import { isError } from "../protocol/stored-error.js";
 
@@ -8,19 +8,16 @@ const FIELD_LENGTH_MAX = 200;
 /** These names are too common to count as secrets everywhere, but in a rejected request they usually hold one. */
 const SHORT_SECRET_NAME = /^(?:auth|key|pass|pin|pwd)$/i;
 
-/** The message of an error or record, or else the record's fields. */
+/** The message of an error or record, or else the record's shape. */
 export function crashText(thrown: unknown): string {
-  return (hasMessage(thrown) ? null : fieldsOf(thrown)) ?? textOf(thrown);
+  return textOf(thrown);
 }
 
-/** As `crashText`, with the other fields of a record that has a message. */
+/** The message of an error, or what a record says and its fields. It is only for the log of the machine's owner. */
 export function crashTextForLog(thrown: unknown): string {
-  const fields = hasMessage(thrown) ? fieldsOf(thrown) : null;
-  return fields === null ? crashText(thrown) : `${textOf(thrown)} ${fields}`;
-}
-
-function hasMessage(thrown: unknown): boolean {
-  return !textOf(thrown).startsWith("[object ") && textOf(thrown) !== "unknown error";
+  const said = isThrownData(thrown) ? printedDataOf(thrown) : textOf(thrown);
+  const parts = [said, fieldsOf(thrown)].filter((part) => part !== null);
+  return parts.length === 0 ? textOf(thrown) : parts.join(" ");
 }
 
 /** Returns a record's scalar fields as JSON, or null. Nested ones are left out, because they often hold the failed request. */

@@ -1,12 +1,12 @@
 /** Makes the report of a crash. Nothing is prepared before a crash, so a running machine pays nothing for it. */
 import type { AnyActorRef, AnyEventObject, AnyStateMachine, StateValue } from "xstate";
-import { propertyOf, shortened } from "../../base/mishaps.js";
+import { isThrownData, propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { redactSecrets } from "../../base/secrets.js";
 import type { CrashCause } from "../statechart/crash-cause.js";
 import { systemIdOf } from "../statechart/system-ids.js";
 import { activeStates, innermostStates } from "../statechart/view.js";
 import { type CrashReport, EARLIER_STEPS_MAX, REPORT_LENGTH_MAX, REST } from "./crash-report.js";
-import { crashText } from "./crash-text.js";
+import { crashTextForLog } from "./crash-text.js";
 import { DataEncoder, markerOf } from "./data-encoder.js";
 
 /** A step before the crashing one, and the machine after it. */
@@ -35,7 +35,18 @@ const DATA_SHARE = 0.9;
 
 /** The text by which a replay recognizes the error. */
 export function messageOf(thrown: unknown): string {
-  return shortened(redactSecrets(crashText(thrown)), MESSAGE_LENGTH_MAX);
+  return reportedText(textOf(thrown));
+}
+
+/** Whether a report with this message is about the thrown value. Reports up to 0.12.0 have a record's values as their message. */
+export function isReportedAs(thrown: unknown, message: string): boolean {
+  if (messageOf(thrown) === message) return true;
+  if (!isThrownData(thrown)) return false;
+  return message.startsWith("[object ") || reportedText(crashTextForLog(thrown)) === message;
+}
+
+function reportedText(text: string): string {
+  return shortened(redactSecrets(text), MESSAGE_LENGTH_MAX);
 }
 
 /** Returns null if the report is too long even without data, as for a machine with thousands of actors. */

@@ -1,8 +1,9 @@
 /** Converts what a task handler or a workflow step threw into the form that is stored. */
 import { types } from "node:util";
 import type { StoredError } from "../../../machines/state/stored-error.js";
+import { shapeOf } from "../../../machines/state/value-shape.js";
 import { isDueToCancellation, type StepError } from "../../../machines/workflows/retry.js";
-import { codeOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
+import { codeOf, printedDataOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { DURATION_MAX_MS } from "../../base/option-checks.js";
 import { isDate } from "../../base/realms.js";
 import { isSecretName } from "../../base/secrets.js";
@@ -29,9 +30,27 @@ interface Budget {
  *
  * Other properties of an `Error` are left out, because HTTP and database clients attach credentials to theirs. In
  * `details`, fields with names such as `password` or `authorization` are redacted.
+ *
+ * A thrown object without a message, and a cause that is no error, are data. They go into `details`, and the message only
+ * names their shape.
  */
 export function toStoredError(thrown: unknown): StoredError {
   return convert(thrown, { left: BUDGET }, []);
+}
+
+/** Returns the error for its owner's log, where the messages of it and of its causes also have the data of their `details`. */
+export function withDataInMessages<Stored extends StoredError>(error: Stored): Stored {
+  const { message, stack, details, cause, errors } = error;
+  // The details of an error with a message of its own may hold the failed request.
+  const isData = details !== undefined && stack === undefined && propertyOf(details, "message") !== message;
+  return {
+    ...error,
+    ...(isData && {
+      message: `${message}: ${shortened(JSON.stringify(copyOf(details, { left: BUDGET }, 0)) ?? "", TEXT_MAX)}`,
+    }),
+    ...(cause && { cause: withDataInMessages(cause) }),
+    ...(errors && { errors: errors.map(withDataInMessages) }),
+  };
 }
 
 /** Returns the `reason` of a stored `RequestRefusedError`, or undefined for any other error. */
@@ -76,21 +95,27 @@ function convert(thrown: unknown, nested: Budget, outer: readonly unknown[]): St
   const fits = (inner: unknown): boolean =>
     inner !== undefined && inner !== null && nested.left > 0 && path.length < ERROR_DEPTH_MAX && !path.includes(inner);
   const inner = propertyOf(thrown, "cause");
-  const cause = fits(inner) ? convert(inner, nested, path) : undefined;
+  const cause = fits(inner) ? convertCause(inner, nested, path) : undefined;
   const errors = partsOf(thrown).flatMap((part) => (fits(part) ? [convert(part, nested, path)] : []));
   return { ...own, ...(cause !== undefined && { cause }), ...(errors.length > 0 && { errors }) };
+}
+
+/** A thrown string is a message, but a string as a cause is often a response's body. */
+function convertCause(cause: unknown, nested: Budget, outer: readonly unknown[]): StoredError {
+  if (typeof cause === "object") return convert(cause, nested, outer);
+  const details = copyOf(cause, nested, 0);
+  return { message: shapeOf(cause), ...(details !== undefined && { details }) };
 }
 
 function describe(thrown: unknown, budget: Budget, stackMax: number): StoredError {
   const [name, stack, code] = [propertyOf(thrown, "name"), propertyOf(thrown, "stack"), codeOf(thrown)];
   const isRecord = typeof thrown === "object" && thrown !== null && !isError(thrown);
-  const source = isRecord ? thrown : detailsOf(thrown);
+  const source = isRecord ? dataOf(thrown) : detailsOf(thrown);
   const details = copyOf(source, budget, 0);
   const message = textOf(thrown);
-  const hasNoMessage = isRecord && details !== undefined && message.includes("[object Object]");
   return {
     ...(typeof name === "string" && { name: shortened(name, NAME_MAX) }),
-    message: shortened(hasNoMessage || (isRecord && message === "unknown error") ? jsonOf(details) : message, TEXT_MAX),
+    message: shortened(message, TEXT_MAX),
     ...(code !== "" && { code: shortened(code, NAME_MAX) }),
     ...(typeof stack === "string" && { stack: cutStack(stack, message, stackMax) }),
     ...(details !== undefined && { details }),
@@ -103,8 +128,10 @@ function detailsOf(thrown: unknown): unknown {
   return codeOf(thrown) === "REQUEST_REFUSED" ? { reason: propertyOf(thrown, "reason") } : undefined;
 }
 
-function jsonOf(details: unknown): string {
-  return details === undefined ? "unknown error" : JSON.stringify(details);
+/** An object without fields, such as a URL, may have its data only in how it prints itself. */
+function dataOf(thrown: object): unknown {
+  const hasFields = unlessItThrows(() => Object.keys(thrown).length > 0) ?? false;
+  return hasFields || isDate(thrown) ? thrown : (printedDataOf(thrown) ?? thrown);
 }
 
 /** The same rule as for calls: an error's `details` are public if it also says whether it is `retryable`. */

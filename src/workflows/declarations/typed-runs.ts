@@ -5,6 +5,7 @@ import type { Values } from "../../../machines/workflows/records.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import type { WaitOptions } from "../../base/async/deadline.js";
+import { dataRecord } from "../../base/data-checks.js";
 import { type ExecutionError, InvalidOptionError, OrchestrationError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
 import type { Failure } from "../../tree/node/options/failures.js";
@@ -78,7 +79,7 @@ async function withInput<Options extends object>(
 /** Returns the variables of a run with this input. @throws InvalidOptionError */
 export async function variablesOf({ input: schema }: DeclaredWorkflow, input: unknown): Promise<Values> {
   const variables = await validateArgument("input", schema, input);
-  return variables === undefined ? {} : record("input", variables as Values);
+  return variables === undefined ? {} : dataRecord("input", variables as Values);
 }
 
 /** Returns the output of a completed run as the schema transforms it. @throws OrchestrationError */

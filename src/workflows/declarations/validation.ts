@@ -1,5 +1,6 @@
 /** Applies the optional Standard Schemas of a declaration. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { invalidData } from "../../base/data-checks.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { assertSchema } from "../../tree/node/options/commands.js";
 import { validate } from "../../tree/node/options/schema-issues.js";
@@ -22,5 +23,5 @@ export function schemasOf(signature: Schemas): Schemas {
 
 /** Validates an argument of a call. @throws InvalidOptionError */
 export function validateArgument(option: string, schema: StandardSchemaV1 | null, value: unknown): Promise<unknown> {
-  return validate(schema, value, (issues) => new InvalidOptionError(option, value, `valid by its schema (${issues})`));
+  return validate(schema, value, (issues) => invalidData(option, value, `valid by its schema (${issues})`));
 }

@@ -13,7 +13,7 @@ import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { unlessAborted } from "../../base/async/abort.js";
 import { codeOf } from "../../base/mishaps.js";
 import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
-import { record } from "../../base/option-checks.js";
+import { dataRecord } from "../../base/data-checks.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import { toStoredError } from "../../tree/protocol/stored-error.js";
 import type { DeclaredWorkflow } from "../declarations/builder-types.js";
@@ -152,7 +152,7 @@ export class HeldRuns {
   async #creation(wish: NewRun, run: NewHeldRun): Promise<Creation> {
     let variables: Values | undefined;
     try {
-      variables = record("input", (await run.variables()) as Values);
+      variables = dataRecord("input", (await run.variables()) as Values);
       return await creation(this.#orchestrator, { ...wish, variables });
     } catch (error) {
       if (variables !== undefined && !REFUSALS.has(codeOf(error))) throw error;

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { HandlerError } from "../../../src/index.js";
 import { encodePayload } from "../../../src/tree/protocol/payload.js";
-import { retryHintsOf, toStoredError } from "../../../src/tree/protocol/stored-error.js";
+import { retryHintsOf, toStoredError, withDataInMessages } from "../../../src/tree/protocol/stored-error.js";
 
 it("keeps causes and the parts of an AggregateError", () => {
   const refused = Object.assign(new Error("refused"), { code: "ECONNREFUSED" });
@@ -16,10 +16,31 @@ it("keeps causes and the parts of an AggregateError", () => {
 
 it("keeps the fields of a plain object and the details of a HandlerError", () => {
   expect(toStoredError({ status: 402, error: "card_declined" })).toEqual({
-    message: '{"status":402,"error":"card_declined"}',
+    message: "an object with the fields status, error",
     details: { status: 402, error: "card_declined" },
   });
   expect(toStoredError(new HandlerError("OUT", { details: { left: 2 } }))).toMatchObject({ details: { left: 2 } });
+});
+
+it.each<[unknown, string, unknown]>([
+  [["XX00", 7], "an array", ["XX00", 7]],
+  [new URL("https://bank.example/XX00"), "an instance of URL", "https://bank.example/XX00"],
+  [new Date(0), "an instance of Date", "1970-01-01T00:00:00.000Z"],
+  [{ iban: "XX00", toString: () => "XX00" }, "an object with the fields iban, toString", { iban: "XX00" }],
+])("puts the thrown data %s into the details, and only its shape into the message", (thrown, message, details) => {
+  expect(toStoredError(thrown)).toEqual({ message, details });
+});
+
+it("takes a thrown string for a message, and a cause that is a string for data", () => {
+  expect(toStoredError("declined")).toEqual({ message: "declined" });
+  expect(toStoredError(new Error("declined", { cause: "XX00" })).cause).toEqual({ message: "a string", details: "XX00" });
+});
+
+it("gives the log the data of an error and of its cause, but not the fields of a record with a message", () => {
+  const logged = withDataInMessages(toStoredError({ status: 402, cause: { message: "late", request: "GET /" } }));
+  expect(logged.message).toContain('"status":402');
+  expect(logged.cause?.message).toBe("late");
+  expect(withDataInMessages(toStoredError(new Error("no", { cause: [7] }))).cause?.message).toBe("an array: [7]");
 });
 
 it("leaves credentials out", () => {

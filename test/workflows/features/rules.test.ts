@@ -68,7 +68,8 @@ describe("waits", () => {
     expect(Number(steps["nap[0]"]?.endedMs) - Number(steps["nap[0]"]?.startedMs)).toBeGreaterThanOrEqual(500);
     expect(steps["nap[1]"]?.error).toMatchObject({
       code: "INVALID_SLEEP",
-      message: expect.stringContaining('got "soon"'),
+      message: expect.stringContaining("got a string"),
+      details: "soon",
     });
   });
 

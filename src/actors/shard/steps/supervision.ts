@@ -4,8 +4,13 @@ import { ADVICE } from "../../../../machines/state/remedies.js";
 import type { StoredError } from "../../../../machines/state/stored-error.js";
 import { SNOOZED } from "../../../../machines/state/handler-outcome.js";
 import { isSnooze } from "../../../tasks/worker/snooze.js";
-import { shortened, toError } from "../../../base/mishaps.js";
-import { reportsCancellation, retryHintsOf, toStoredError } from "../../../tree/protocol/stored-error.js";
+import { isThrownData, shortened, toError } from "../../../base/mishaps.js";
+import {
+  reportsCancellation,
+  retryHintsOf,
+  toStoredError,
+  withDataInMessages,
+} from "../../../tree/protocol/stored-error.js";
 import type { StepFailure } from "../../statechart/step-failure.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { loggedReport } from "./crash-report.js";
@@ -66,14 +71,15 @@ export function afterFailure(
   return { ...record, retries, pause: { cause, serial, reason, atMs, error } };
 }
 
-/** Leaves out the error's details, since a row that cannot be encoded would fail the commits of other actors. */
+/** Keeps details only of thrown data, whose message says nothing else. They are bounded JSON, so the row can be encoded. */
 function errorOf(failure: StepFailure): StoredError {
   if (failure.problem !== "threw") return { message: shortened(failure.message) };
-  const { name, message, code, stack } = toStoredError(failure.thrown);
+  const { name, message, code, stack, details } = toStoredError(failure.thrown);
   const fields = Object.entries({ name, code, stack }).flatMap(([key, text]) =>
     text === undefined ? [] : [[key, shortened(text)] as const],
   );
-  return { ...Object.fromEntries(fields), message: shortened(message) };
+  const data = isThrownData(failure.thrown) && details !== undefined && { details };
+  return { ...Object.fromEntries(fields), message: shortened(message), ...data };
 }
 
 function describe(failing: Failing): string {
@@ -104,7 +110,9 @@ export function reportFailure(context: ShardContext, id: string, failing: Failin
 }
 
 function loggedErrorOf(failure: StepFailure): Error {
-  return failure.problem === "threw" ? toError(failure.thrown) : failure;
+  if (failure.problem !== "threw") return failure;
+  const { thrown } = failure;
+  return isThrownData(thrown) ? new Error(withDataInMessages(toStoredError(thrown)).message) : toError(thrown);
 }
 
 /** Returns why an actor is paused, and the remedy. */

@@ -5,7 +5,7 @@ import { MACHINE_SEND } from "../../protocol/machine-events.js";
 import type { Commands, Handler, ValidatedHandler } from "../options/commands.js";
 import type { Contract, ServedOperation, ServiceHandlers } from "../options/contract.js";
 import type { Operation } from "../options/operation.js";
-import { describeIssues, validate } from "../options/schema-issues.js";
+import { describeIssues, quoteIssues, validate } from "../options/schema-issues.js";
 import { contextOf } from "./call-context.js";
 import { type Handlers, InvalidInput, InvalidResult, type PreparedHandler } from "./executor.js";
 
@@ -93,7 +93,8 @@ function prepareOperation({ input, output }: Operation<never, unknown, unknown, 
   const checked: PreparedHandler = async (given, invocation, environment) => {
     const result = await output["~standard"].validate(await handler(given, invocation, environment));
     if (result.issues === undefined) return result.value;
-    throw new InvalidResult(describeIssues(result.issues));
+    const [issues, quoted] = [describeIssues(result.issues), quoteIssues(result.issues)];
+    throw new InvalidResult(issues, quoted === issues ? {} : { cause: quoted });
   };
   schemas.set(checked, { input, output });
   return checked;

@@ -1,7 +1,7 @@
 /** What callers are told of an error that a handler threw, besides its message. */
 import { type HandlerFailure, NOTHING_TOLD } from "../../calls/call.js";
 import { type CommandErrorCode, FractalTreeError, PayloadTooLargeError } from "../../../base/errors.js";
-import { type Complain, propertyOf } from "../../../base/mishaps.js";
+import { type Complain, printedDataOf, propertyOf } from "../../../base/mishaps.js";
 import { encodeKept, UNDEFINED_PAYLOAD } from "../../protocol/payload.js";
 
 /** What kept a call from being taken, and passes. */
@@ -27,7 +27,9 @@ export function toldBy(thrown: unknown, maxBytes: number, complain: Complain): H
     if (typeof code === "string" || typeof code === "number") return told(String(code), at, maxBytes, complain);
     at = propertyOf(at, "cause");
   }
-  return NOTHING_TOLD;
+  // The message has only the shape of a thrown array, or of an object that prints itself.
+  const details = printedDataOf(thrown);
+  return details === null ? NOTHING_TOLD : { ...NOTHING_TOLD, details: detailsOf({ details }, maxBytes, complain) };
 }
 
 function codeIn(error: object): unknown {

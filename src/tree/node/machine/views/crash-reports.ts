@@ -1,8 +1,7 @@
 /** Records a crash by its node's options: `revealPayloads` makes a report, and only `logCrashReports` logs it. */
 import { ClearedJson } from "../../../../base/logging/safe-fields.js";
-import { shortened } from "../../../../base/mishaps.js";
+import { shortened, textOf } from "../../../../base/mishaps.js";
 import { redactSecrets } from "../../../../base/secrets.js";
-import { crashText } from "../../../crash/crash-text.js";
 import { decodeEvidence, keepEvidence, keptEvidence } from "../../../crash/evidence-store.js";
 import { type CrashedRun, type Evidence, RUN_STEPS_MAX, RUNS_MAX } from "../../../crash/evidence.js";
 import { type Crash, makeReport } from "../../../crash/make-report.js";
@@ -76,7 +75,7 @@ function crashingStep({ options }: NodeCore, { steps, cause, thrown, readContext
     ...recordedCause(cause),
     value,
     status: "error",
-    error: sendableText(crashText(thrown)),
+    error: sendableText(textOf(thrown)),
   } as const;
   if (!options.revealPayloads) return step;
   const readIfSafe = (): unknown => {

@@ -8,12 +8,13 @@
 import { whenAborted } from "../../../../base/async/abort.js";
 import { InvalidOptionError, type MachineErrorCode, PayloadTooLargeError } from "../../../../base/errors.js";
 import { LinkedMap } from "../../../../base/linked-map.js";
-import { textOf } from "../../../../base/mishaps.js";
+import { isThrownData, textOf } from "../../../../base/mishaps.js";
 import { delayOrNone, list, record } from "../../../../base/option-checks.js";
 import { EARLIER_STEPS_MAX } from "../../../crash/crash-report.js";
 import { sendableText } from "../../../protocol/fields.js";
 import { copyIfSmall } from "../../../protocol/payload-copy.js";
 import { encodePayload } from "../../../protocol/payload.js";
+import { toStoredError } from "../../../protocol/stored-error.js";
 import type { CrashCause } from "../../../statechart/crash-cause.js";
 import { describeMachine } from "../../../statechart/describe.js";
 import type { PlainActor, PlainStep } from "../../../statechart/plain-actor.js";
@@ -79,6 +80,14 @@ export function historyOf(core: NodeCore): MachineHistory | undefined {
 /** An error that `machineAt` turns into a `MachineError`. */
 export function machineFailure(code: MachineErrorCode, problem: string): HandlerError {
   return new HandlerError(code, { message: problem, details: sendableText(problem) });
+}
+
+/** The failure of a call whose event has crashed the machine. The data of a thrown object reaches the caller in `details`. */
+export function crashFailure(eventType: string, thrown: unknown): HandlerError {
+  const problem = `it crashed on the event ${eventType}: ${textOf(thrown)}`;
+  if (!isThrownData(thrown)) return machineFailure("MACHINE_CRASHED", problem);
+  const details = { problem: sendableText(problem), thrown: toStoredError(thrown).details };
+  return new HandlerError("MACHINE_CRASHED", { message: problem, details });
 }
 
 export class MachineHistory {
