@@ -4,6 +4,7 @@ import type { IndexValue } from "../../actors/state/state.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { list } from "../../base/option-checks.js";
 import { type Checked, param, present } from "./params.js";
+import { isShownWhole, type PayloadPolicy } from "./payloads.js";
 
 const INDEX_RULE = 'pairs of a name and a value, such as region=north, tier=2 or zip="10115"';
 /** A quoted value may contain commas. */
@@ -25,6 +26,14 @@ export type CheckedFilter = Checked<typeof ACTOR_FILTER>;
 export function countOptionsOf(filter: CheckedFilter): ActorCountOptions {
   const { state, status, index, updatedSince, updatedBefore } = filter;
   return present({ state, status, index, updatedSinceMs: updatedSince, updatedBeforeMs: updatedBefore });
+}
+
+/** Rejects a filter by a field that the viewer cannot see, because its matches would reveal the field's value. @throws InvalidOptionError */
+export function assertMayFilter({ index = {} }: Partial<CheckedFilter>, policy: PayloadPolicy): void {
+  const unseen = Object.entries(index).find(([field, value]) => !isShownWhole({ [field]: value }, policy));
+  if (unseen === undefined) return;
+  const problem = `but the value of ${unseen[0]} is ${policy === false ? "withheld" : "hidden"}`;
+  throw new InvalidOptionError("index", unseen[0], "fields that the dashboard's option payloads shows", problem);
 }
 
 /** Takes `name=value` pairs as a list, or as one string with commas between them. */
