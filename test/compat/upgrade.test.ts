@@ -186,7 +186,7 @@ test("the command migrate waits for the old replicas' stop", async () => {
   expect(waiting).toContain(`with fractal-tree 0.12 or earlier; ${UPGRADE_STEP}`);
   await (await startReplica(PREVIOUS, storage)).stop();
   await old.stop();
-  expect((await migration).stdout).toContain("application: updated to version 8");
+  expect((await migration).stdout).toContain("application: updated to version 9");
 });
 
 test("new tools and replicas that may not migrate name the other release, and the backup", async () => {
@@ -196,10 +196,13 @@ test("new tools and replicas that may not migrate name the other release, and th
   await expect(startReplica("current", storage, { autoMigrate: false })).rejects.toThrow(UPGRADE_STEP);
   for (const command of [["task", "list"], ["doctor"]]) {
     const output = await failureOf(...command, "--timeout-ms", "3000");
-    expect(output).toContain("check that this command has the release and the tree id of the running processes");
+    expect(output).toContain(`with fractal-tree 0.12 or earlier; ${UPGRADE_STEP}`);
     expect(output).not.toContain("start a replica");
   }
+  const secretTable = "select from pg_tables where tablename = 'transport_secret'";
+  expect(await query(storage.options.storage, secretTable)).toEqual([]);
   await old.stop();
+  expect(await failureOf("task", "list")).toContain('run "fractal-tree migrate"');
   expect(await failureOf("backup", join(await newFolder(), "saved"))).toContain("backup with the earlier release");
 });
 

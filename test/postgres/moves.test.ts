@@ -43,7 +43,12 @@ async function movableAddress() {
 
 async function transportOn(connections: Connections, errors: Error[] = []): Promise<PostgresTransport> {
   const onError = (error: Error): void => void errors.push(error);
-  const transport = new PostgresTransport(connections, { namespace: "ft", tree: "shop", onError });
+  const transport = new PostgresTransport(connections, {
+    namespace: "ft",
+    tree: "shop",
+    secret: "s".repeat(16),
+    onError,
+  });
   onTestFinished(() => transport.close());
   await transport.start(BEAT_MS);
   return transport;

@@ -3,23 +3,32 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { Pool, type PoolClient } from "pg";
-import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { postgresTransport, type PostgresTransportOptions } from "../../src/postgres.js";
+import { UPGRADE_STEP } from "../../src/base/upgrade-step.js";
 import { limitOf } from "../../src/base/postgres/connection-limit.js";
 import { Connections } from "../../src/base/postgres/connections.js";
 import { type Message, PacketReader, PacketWriter } from "../../src/tree/transport/postgres/packets.js";
 import { PostgresTransport } from "../../src/tree/transport/postgres/postgres-transport.js";
+import { TreeKeys } from "../../src/tree/transport/postgres/tree-keys.js";
 import type { Transport } from "../../src/tree/transport/transport.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 import { startTcpProxy } from "../support/tcp-proxy.js";
 import { collect, settled, transportConformance } from "../tree/transport/conformance.js";
 
-/** What the release that introduced the format sends in the tree `shop`. It must never change. */
-const FROZEN = JSON.parse(readFileSync(join(import.meta.dirname, "frozen", "packets-format-1.json"), "utf8")) as {
+interface Samples {
+  readonly secret: string;
   readonly channel: string;
   readonly packets: readonly { readonly messages: readonly [string, string][]; readonly pieces: readonly string[] }[];
-};
+}
+
+/** What the release that introduced a format sends in the tree `shop`. It must never change. */
+const samplesOf = (format: number): Samples =>
+  JSON.parse(readFileSync(join(import.meta.dirname, "frozen", `packets-format-${format}.json`), "utf8")) as Samples;
+const [UNSEALED, FROZEN] = [samplesOf(1), samplesOf(2)];
+const { secret } = FROZEN;
+const KEYS = new TreeKeys(secret, "ft", "shop");
 
 let server: Postgres;
 let admin: Pool;
@@ -31,13 +40,13 @@ beforeAll(async () => {
 });
 
 transportConformance("PostgreSQL", async () => {
-  const options = { connectionString: server.connectionString, tree: "conformance" };
+  const options = { connectionString: server.connectionString, tree: "conformance", secret };
   return { publisher: await postgresTransport(options), subscriber: await postgresTransport(options) };
 });
 
 async function connect(options: Partial<PostgresTransportOptions> = {}): Promise<Transport> {
   const address = options.pool === undefined ? { connectionString: server.connectionString } : {};
-  const transport = await postgresTransport({ ...address, tree: "shop", ...options });
+  const transport = await postgresTransport({ ...address, tree: "shop", secret, ...options });
   onTestFinished(() => transport.close());
   return transport;
 }
@@ -49,15 +58,16 @@ const urlOf = (user: string): string => `postgresql://${user}@localhost/postgres
 async function plainPeer() {
   const client = await admin.connect();
   onTestFinished(() => client.release(true));
-  const [own, shared, reader, writer] = [[] as string[], [] as string[], new PacketReader(), new PacketWriter("peer")];
+  const [own, shared] = [[] as string[], [] as string[]];
+  const [reader, writer] = [new PacketReader(KEYS), new PacketWriter(KEYS, "peer")];
   client.on("notification", ({ channel, payload = "" }) => {
-    for (const { subject } of reader.read(payload)?.messages ?? [])
+    for (const { subject } of reader.read(channel, payload)?.messages ?? [])
       (channel === FROZEN.channel ? shared : own).push(subject);
   });
   await client.query(`listen ${FROZEN.channel}; listen ${FROZEN.channel}_peer`);
-  const notify = (pieces: readonly string[]) =>
-    client.query("select pg_notify($1, piece) from unnest($2::text[]) as piece", [FROZEN.channel, pieces]);
-  return { own, shared, notify, send: (...messages: Message[]) => notify(writer.write(messages)) };
+  const notify = (pieces: readonly string[], channel = FROZEN.channel) =>
+    client.query("select pg_notify($1, piece) from unnest($2::text[]) as piece", [channel, pieces]);
+  return { own, shared, notify, send: (...messages: Message[]) => notify(writer.write(FROZEN.channel, messages)) };
 }
 
 describe("routing", () => {
@@ -85,7 +95,7 @@ describe("routing", () => {
   it("forgets a silent peer, and asks for its subscriptions when it is heard again", async () => {
     const peer = await plainPeer();
     const connections = new Connections({ connectionString: server.connectionString });
-    const transport = new PostgresTransport(connections, { tree: "shop", namespace: "ft", onError: () => {} });
+    const transport = new PostgresTransport(connections, { tree: "shop", secret, namespace: "ft", onError: () => {} });
     onTestFinished(() => transport.close());
     await transport.start(30);
     await eventually(async () => {
@@ -118,10 +128,15 @@ describe("routing", () => {
 });
 
 describe("packets", () => {
-  it("writes and reads format 1", async () => {
-    const writer = new PacketWriter("peer");
+  it("writes and reads format 2", async () => {
+    const writer = new PacketWriter(KEYS, "peer");
     for (const { messages, pieces } of FROZEN.packets)
-      expect(writer.write(messages.map(([subject, text]) => messageOf(subject, text)))).toEqual(pieces);
+      expect(
+        writer.write(
+          FROZEN.channel,
+          messages.map(([subject, text]) => messageOf(subject, text)),
+        ),
+      ).toEqual(pieces);
     const [peer, transport] = [await plainPeer(), await connect()];
     const { got } = collect(transport, "ft.>");
     await peer.notify(FROZEN.packets.flatMap(({ pieces }) => pieces));
@@ -134,14 +149,72 @@ describe("packets", () => {
   it("ignores what is malformed, incomplete or of a later format", async () => {
     const [peer, transport] = [await plainPeer(), await connect()];
     const { got } = collect(transport, "a");
-    const write = (text: string): string[] => new PacketWriter("other").write([messageOf("a", text)]);
+    const write = (text: string): string[] =>
+      new PacketWriter(KEYS, "other").write(FROZEN.channel, [messageOf("a", text)]);
     const [whole = ""] = write("wrong");
     const [head = ""] = write("x".repeat(10_000));
-    await peer.notify(["", "hello", "1 other 0 0 !", "1 other 0 0 ////////", whole.slice(0, -4), `2${whole.slice(1)}`]);
+    await peer.notify(["", "hello", "2 other 0 0 !", "2 other 0 0 ////////", whole.slice(0, -4), `3${whole.slice(1)}`]);
     await peer.notify([head]);
     await peer.send(messageOf(" unknown", "x"), messageOf("a", "right"));
     await eventually(() => expect(got).toEqual(["a=right"]));
     expect(transport.connected).toBe(true);
+  });
+});
+
+describe("the secret", () => {
+  it.each([undefined, "", "fifteen letters", 12_345])("is rejected if it is %j", async (given) => {
+    await expect(connect({ secret: given as string })).rejects.toMatchObject({ option: "secret" });
+  });
+
+  it("keeps two processes apart if it differs, and both report that once", async () => {
+    const errors: [string[], string[]] = [[], []];
+    const first = await connect({ onError: ({ message }) => errors[0].push(message) });
+    const { got } = collect(first, "a");
+    const second = await connect({ secret: `another ${secret}`, onError: ({ message }) => errors[1].push(message) });
+    second.publish("a", Buffer.from("foreign"));
+    const report = expect.stringContaining("another process of the tree shop has a different secret");
+    await eventually(() => expect(errors).toEqual([[report], [report]]));
+    await second.close();
+    await (await plainPeer()).send(messageOf("a", "own"));
+    await eventually(() => expect(got).toEqual(["a=own"]));
+    expect(errors.flat()).toHaveLength(2);
+    expect(errors.join()).not.toContain(secret);
+  });
+
+  it("causes no report among processes that share it and start together", async () => {
+    const onError = vi.fn<(error: Error) => void>();
+    const transports = await Promise.all([1, 2, 3, 4].map(() => connect({ onError })));
+    const publisher = await connect({ onError });
+    for (const subscriber of transports) await settled({ publisher, subscriber });
+    expect(onError).not.toHaveBeenCalled();
+  });
+
+  it("takes no unsealed packet, and names the upgrade step in a warning if there is no onError", async () => {
+    using emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    const [peer, transport] = [await plainPeer(), await connect()];
+    const { got } = collect(transport, "ft.>");
+    const pieces = UNSEALED.packets.flatMap((packet) => packet.pieces);
+    for (const channel of [UNSEALED.channel, FROZEN.channel]) await peer.notify(pieces, channel);
+    await peer.send(messageOf("ft.sealed"));
+    await eventually(() => expect(got).toEqual(["ft.sealed="]));
+    const message = expect.stringContaining(`wire version 4 at most, and this process speaks 5; ${UPGRADE_STEP}`);
+    expect(emitWarning.mock.calls).toMatchObject([[{ message }]]);
+  });
+
+  it("takes a packet once, also if the connection was replaced in between", async () => {
+    await admin.query("create role bob login");
+    const [peer, transport] = [await plainPeer(), await connect({ connectionString: urlOf("bob") })];
+    const { got } = collect(transport, "a");
+    const states: boolean[] = [];
+    transport.onConnection((isConnected) => states.push(isConnected));
+    const pieces = new PacketWriter(KEYS, "other").write(FROZEN.channel, [messageOf("a", "once")]);
+    await peer.notify(pieces);
+    await eventually(() => expect(got).toEqual(["a=once"]));
+    await admin.query("select pg_terminate_backend(pid) from pg_stat_activity where usename = 'bob'");
+    await eventually(() => expect(states).toEqual([false, true]));
+    await peer.notify(pieces);
+    await peer.send(messageOf("a", "last"));
+    await eventually(() => expect(got).toEqual(["a=once", "a=last"]));
   });
 });
 
@@ -167,15 +240,18 @@ describe("a user's pool", () => {
   });
 });
 
-it("puts no password into an error", async () => {
+it("puts no password or secret into an error", async () => {
   const connectionString = `postgresql://test:hunter2@localhost/hunter2?host=${server.folder}`;
   const attempts = [
     connectionString,
     { tree: "shop", url: connectionString },
     { tree: "shop", password: "hunter2" },
-    { tree: "shop", connectionString },
-    { tree: "shop", connectionString: "postgresql://test:hunter2#@localhost:port/postgres" },
-    { tree: "shop", pool: new Pool({ connectionString }) },
+    { tree: "shop", secret, connectionString },
+    { tree: "shop", secret: "hunter2", connectionString },
+    { tree: "shop", secret: Buffer.from("hunter2"), connectionString },
+    { tree: "shop", secrets: "hunter2", connectionString },
+    { tree: "shop", secret, connectionString: "postgresql://test:hunter2#@localhost:port/postgres" },
+    { tree: "shop", secret, pool: new Pool({ connectionString }) },
   ];
   for (const options of attempts) {
     const error: unknown = await postgresTransport(options as never).catch((thrown: unknown) => thrown);

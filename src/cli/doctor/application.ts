@@ -7,6 +7,7 @@ import {
   openNotifications,
   silentRootAdvice,
   type Storage,
+  storedSecret,
   usesNats,
   withSession,
 } from "../storage.js";
@@ -64,9 +65,16 @@ export async function* examineApplication(plan: AppExamination): AsyncIterable<F
 
 async function* examineNotifications(plan: AppExamination, name: string): AsyncIterable<Finding> {
   const { storage, clientOf, timeoutMs } = plan;
+  let secret: string;
+  try {
+    secret = await storedSecret(storage, timeoutMs);
+  } catch (error) {
+    yield { check: "tree", status: "fail", found: textOf(error), cure: STORAGE_CURE };
+    return;
+  }
   let opened: Transport & AsyncDisposable;
   try {
-    opened = await openNotifications(storage, name);
+    opened = await openNotifications(storage, name, secret);
   } catch (error) {
     const cure = "give --storage a URL that bypasses any pooler, or give the application's NATS address by --servers";
     yield { check: "notify", status: "fail", found: textOf(error), cure };

@@ -23,6 +23,7 @@ import {
   STORAGE_HELP,
   STORAGE_OPTIONS,
   storageUnlessTree,
+  storedSecret,
   usesNats,
 } from "../storage.js";
 import { flagOf, OUTPUT_OPTIONS, type parseOptions, showHelp, TEXT, timeoutOf, UsageError } from "../usage.js";
@@ -166,7 +167,9 @@ async function openTarget(flags: Flags, usage: string, timeoutMs: number): Promi
   const tree = await applicationName(storage, flags, timeoutMs);
   const isOnNats = await usesNats(storage, hasAddress, timeoutMs);
   return {
-    transport: await (isOnNats ? openTransport({ ...flags, tree }, usage) : openNotifications(storage, tree)),
+    transport: isOnNats
+      ? await openTransport({ ...flags, tree }, usage)
+      : await openNotifications(storage, tree, await storedSecret(storage, timeoutMs)),
     database: { ...storage, autoMigrate: false },
     application: { root: tree, advice: silentRootAdvice(isOnNats), isOnNats },
   };

@@ -87,7 +87,11 @@ it("idle hosts get no list from the root or the database, and one takes over whe
   const { pool, values } = countedPool(server.connectionString);
   const start = async (path: string) => {
     // A host that shares the root's transport would not renew its entry.
-    const transport = await postgresTransport({ connectionString: server.connectionString, tree: "shop" });
+    const transport = await postgresTransport({
+      connectionString: server.connectionString,
+      tree: "shop",
+      secret: "s".repeat(16),
+    });
     const node = createNode({ path, transport, ...(path === "shop" && hosting(memoryLog())) });
     onTestFinished(() => node.stop().then(() => transport.close()));
     await node.start();

@@ -2,7 +2,7 @@
 import { sleep } from "../../../base/async/sleep.js";
 import { StateManagerError } from "../../../base/errors.js";
 import type { Checkout } from "../../../base/postgres/checkout.js";
-import type { Connections } from "../../../base/postgres/connections.js";
+import { type Address, Connections } from "../../../base/postgres/connections.js";
 import { randomId } from "../../../base/time/clock.js";
 import { realClock } from "../../../base/time/real-clock.js";
 import { SILENCE_MS } from "./notify-link.js";
@@ -10,9 +10,10 @@ import { SILENCE_MS } from "./notify-link.js";
 /** Meanwhile the listener is idle, so a pooler has no server connection for it. In milliseconds. */
 const WAIT_MS = 1_000;
 
-/** @throws StateManagerError */
-export async function probeListen(connections: Connections): Promise<void> {
-  if (await notificationArrives(connections, connections)) return;
+/** @throws InvalidOptionError, StateManagerError */
+export async function probeListen(address: Address): Promise<void> {
+  const connections = new Connections(address);
+  if (await notificationArrives(connections, connections).finally(() => connections.close())) return;
   throw new StateManagerError(
     "notifications do not arrive on this PostgreSQL connection, as happens behind a pooler in transaction mode",
     "give a URL that bypasses the pooler (the option listenUrl of startApp), or use NATS",
