@@ -149,10 +149,10 @@ describe("the name of a kind", () => {
     expect(heard.live).toEqual([0, 1, 2]);
   });
 
-  it.each([true, false])("keeps its place among the events of one step, with deferActions %s", async (deferActions) => {
+  it("keeps its place among the events of one step", async () => {
     const { add, tell, heard, live } = await tree();
     const actions = [live, "socket", live, "socket"].map((kind, n) => sendToActor(kind, "x", { type: "note", n }));
-    await add("site", { machine: sender(...actions), machineOptions: { deferActions } });
+    await add("site", { machine: sender(...actions) });
     await tell("shop.site", "go");
     expect(heard.live).toEqual([0, 1, 2, 3]);
   });

@@ -24,6 +24,8 @@ export const EVENTS = ["A", "B", "C", "D", "E"];
 /** What one copy of a machine has done outside itself. */
 export class World {
   readonly log: string[] = [];
+  /** With false, the top machine has only XState's own actions, and writes nothing to `log` itself. */
+  hasActionFunctions = true;
   /** The running promises and callbacks. `act` makes one settle, or send to its parent. */
   readonly running = new Set<{ readonly name: string; act(number: number): void; look(): string }>();
 
@@ -174,6 +176,7 @@ class Generator {
 
   #logging(): unknown {
     const label = this.#next("log");
+    if (this.#level === 0 && !this.#world.hasActionFunctions) return emit({ type: label });
     return ({ context, event }: { context: { n: number; name: string }; event: { type: string; output?: unknown } }) =>
       this.#world.log.push(`${context.name} ${label} ${event.type} ${context.n} ${JSON.stringify(event.output)}`);
   }

@@ -8,8 +8,13 @@ import { EVENTS, randomMachine, World } from "../../actors/shard/random-machine.
 
 const SEEDS = Number(process.env["FUZZ_RUNS"] ?? 60);
 
+/** A step can be rejected only before its first action function. */
+function worldOf(seed: number): World {
+  return Object.assign(new World(), { hasActionFunctions: seed % 4 === 0 });
+}
+
 function heldActor(seed: number) {
-  const [world, clock] = [new World(), new SimulatedClock()];
+  const [world, clock] = [worldOf(seed), new SimulatedClock()];
   const latest = { value: undefined as unknown, status: "" };
   const actor = new PlainActor({
     machine: randomMachine(seed, world),
@@ -17,7 +22,6 @@ function heldActor(seed: number) {
     clock,
     maxIterations: 10_000,
     maxChainedEvents: 10_000,
-    deferActions: seed % 4 !== 0,
     host: {},
     isHostEnding: () => false,
     inspect: null,
@@ -29,7 +33,7 @@ function heldActor(seed: number) {
 }
 
 function ordinaryActor(seed: number) {
-  const [world, clock] = [new World(), new SimulatedClock()];
+  const [world, clock] = [worldOf(seed), new SimulatedClock()];
   const actor = createActor(randomMachine(seed, world), { clock });
   actor.subscribe({ error: () => {} });
   return { world, clock, actor: actor.start() };

@@ -47,7 +47,7 @@ async function run(machine: AnyStateMachine, machineOptions: MachineOptions = {}
 
 const spinning = { initial: "a", states: { a: { always: "b" }, b: { always: "a" } } };
 
-/** Leaving `idle` has every kind of effect. The state `next` decides whether the step is accepted. */
+/** Leaving `idle` has every effect of XState's own actions. The state `next` decides whether the step is accepted. */
 function busyMachine(effects: string[], next: object): AnyStateMachine {
   const note = (effect: string) => (): void => void effects.push(effect);
   const listener = (name: string) =>
@@ -59,7 +59,6 @@ function busyMachine(effects: string[], next: object): AnyStateMachine {
   const tell = ({ system }: { system: AnyActorRef["system"] }): void =>
     (system.get("line") as AnyActorRef).send({ type: "call" });
   const leave = [
-    note("action"),
     sendTo("steady", { type: "message" }),
     raise({ type: "late" }, { delay: 1 }),
     spawnChild(listener("spawned"), { systemId: "spawned" }),
@@ -73,8 +72,7 @@ function busyMachine(effects: string[], next: object): AnyStateMachine {
     states: {
       idle: {
         invoke: { src: listener("old"), systemId: "line" },
-        exit: [note("exit"), tell],
-        on: { go: { target: "next", actions: leave }, fine: { target: "fine", actions: leave } },
+        on: { go: { target: "next", actions: leave }, fine: { target: "fine", actions: [...leave, note("action")] } },
       },
       next: { invoke: { src: listener("new"), systemId: "line" }, ...next },
       fine: {
@@ -167,20 +165,25 @@ describe("an accepted event", () => {
     });
   }
 
-  it("runs actions between guards if the context holds a live object, or without deferActions", async () => {
-    const [one, other] = [new Set([1, 2, 3]), new Set([1, 2, 3])];
-    const live = await run(draining(one, { queue: one }), { publicContext: () => null });
-    const plain = await run(draining(other, {}), { deferActions: false });
-    expect((await live.handle.send({ type: "drain" })).value).toBe("empty");
-    expect((await plain.handle.send({ type: "drain" })).value).toBe("empty");
+  it("runs actions between guards, as XState does", async () => {
+    const { handle } = await run(draining(new Set([1, 2, 3]), {}));
+    expect((await handle.send({ type: "drain" })).value).toBe("empty");
   });
 
-  it("notices a live object that an action has put into the context", async () => {
-    const [queue, holder] = [new Set([1, 2, 3]), {}];
-    const { handle } = await run(draining(queue, { holder }), { publicContext: () => null });
-    await handle.send({ type: "ignored" });
-    Object.assign(holder, { queue });
-    expect((await handle.send({ type: "drain" })).value).toBe("empty");
+  it("runs an action before the assign that reads its result", async () => {
+    let stock = 5;
+    const actions = [() => void stock--, assign({ left: () => stock })];
+    const { handle } = await run(createMachine({ context: { left: 5 }, on: { sell: { actions } } } as never));
+    expect((await handle.send({ type: "sell" })).context).toEqual({ left: 4 });
+  });
+
+  it("stays if its view cannot be sent after an action has run, and the error says so", async () => {
+    const keep = { actions: [() => {}, assign({ seen: () => new Map() })], target: "b" };
+    const states = { a: { on: { keep } }, b: { on: { drop: { actions: assign({ seen: null }) } } } };
+    const { handle, failures } = await run(createMachine({ context: {}, initial: "a", states } as never));
+    const error = { code: "MACHINE_VIEW_NOT_SENDABLE", message: expect.stringContaining("the event was processed") };
+    await expect(handle.send({ type: "keep" })).rejects.toMatchObject(error);
+    expect([(await handle.send({ type: "drop" })).value, failures]).toEqual(["b", []]);
   });
 
   it("may put a socket where publicContext does not look, and an error anywhere", async () => {
@@ -280,9 +283,9 @@ describe("an endless loop that has had effects", () => {
     await expect(sent).rejects.toThrow("more than 100000 events");
   });
 
-  it("crashes a machine whose actions were not deferred", async () => {
+  it("crashes a machine that has run an action in that step", async () => {
     const states = { idle: { on: { go: { target: "spinning", actions: () => {} } } }, spinning };
-    const { handle, failures } = await run(createMachine({ initial: "idle", states }), { deferActions: false });
+    const { handle, failures } = await run(createMachine({ initial: "idle", states }));
     await expect(handle.send({ type: "go" })).rejects.toMatchObject({ code: "MACHINE_CRASHED" });
     await eventually(() => expect(failures).toMatchObject([{ code: "ACTOR_ENDLESS_LOOP" }]));
   });

@@ -88,8 +88,8 @@ describe("an event from another machine", () => {
     expect(logged("machine.crashed")).toHaveLength(1);
   });
 
-  it("is rejected for such a loop under deferActions", async () => {
-    const { logged } = await run(spinning, { deferActions: true });
+  it("is rejected for such a loop before any action", async () => {
+    const { logged } = await run({ ...spinning, states: { ...spinning.states, idle: { on: { go: "a" } } } });
     expect(logged("machine.crashed")).toEqual([]);
     expect(logged("machine.dropped")).toHaveLength(1);
   });
