@@ -3,6 +3,7 @@
  * A failed step replaces the whole tree, but the old and the new XState actor share one handle.
  */
 import type { AnyEventObject, Observer, Snapshot, Subscription } from "xstate";
+import { propertyOf } from "../../base/mishaps.js";
 
 export type AnySnapshot = Snapshot<unknown>;
 
@@ -10,6 +11,9 @@ export interface Listener {
   readonly type: string;
   readonly receive: (event: AnyEventObject) => void;
 }
+
+/** Rejects if an async listener does, which the caller must handle. Undefined if no listener is async. */
+type Calls = Promise<unknown> | undefined;
 
 export class Handle {
   /** Undefined until the step that created the actor is committed. */
@@ -36,33 +40,39 @@ export class Handle {
     return { unsubscribe: () => void this.#listeners?.delete(listener) };
   }
 
-  next(snapshot: AnySnapshot): void {
-    callEach(this.#observers ?? [], (observer) => observer.next?.(snapshot));
+  next(snapshot: AnySnapshot): Calls {
+    return callEach(this.#observers ?? [], (observer) => observer.next?.(snapshot));
   }
 
-  emit(event: AnyEventObject): void {
+  emit(event: AnyEventObject): Calls {
     const listeners = [...(this.#listeners ?? [])];
     const due = [event.type, "*"].flatMap((wanted) => listeners.filter(({ type }) => type === wanted));
-    callEach(due, ({ receive }) => receive(event));
+    return callEach(due, ({ receive }) => receive(event));
   }
 
-  end(notify: (observer: Observer<AnySnapshot>) => void): void {
+  end(notify: (observer: Observer<AnySnapshot>) => unknown): Calls {
     const observers = this.#observers ?? [];
     this.hasEnded = true;
     this.#observers = this.#listeners = undefined;
-    callEach(observers, notify);
+    return callEach(observers, notify);
   }
 }
 
 /** One that throws does not keep the others from being called. @throws the first error */
-function callEach<Item>(items: Iterable<Item>, call: (item: Item) => void): void {
+function callEach<Item>(items: Iterable<Item>, call: (item: Item) => unknown): Calls {
   const errors: unknown[] = [];
+  const results: unknown[] = [];
   for (const item of items) {
     try {
-      call(item);
+      results.push(call(item));
     } catch (thrown) {
       errors.push(thrown);
     }
   }
-  if (errors.length > 0) throw errors[0];
+  const calls = results.some((result) => typeof propertyOf(result, "then") === "function")
+    ? Promise.all(results)
+    : undefined;
+  if (errors.length === 0) return calls;
+  calls?.catch(() => {});
+  throw errors[0];
 }

@@ -3,6 +3,7 @@
  * actor's tree, where a placeholder stands for it. So it can start after a commit, and survives a discarded step.
  */
 import {
+  type AnyActor,
   type AnyActorLogic,
   type AnyActorRef,
   type AnyActorScope,
@@ -11,6 +12,8 @@ import {
   type Snapshot,
 } from "xstate";
 import { type AbortCode, type AbortedPromise, abortPromise, withAbortReason } from "../../tree/statechart/abort.js";
+import { guardListenersOf, type ListenerOwner } from "../../tree/statechart/guarded-listeners.js";
+import { OWNER } from "../../tree/statechart/guarded-logic.js";
 import { surround } from "../../tree/statechart/host.js";
 import type { ListingSystem } from "../../tree/statechart/system-ids.js";
 
@@ -27,7 +30,7 @@ export interface InvocationSpec {
   /** Makes the tree accept the running actor and its parent as references to its own actors. */
   identify(self: object, parent: object): void;
   /** Calls the listeners of its placeholder. */
-  emit(event: AnyEventObject): void;
+  emit(event: AnyEventObject): unknown;
 }
 
 /** What a running invocation tells its actor: an event for its parent, or its own new snapshot. */
@@ -42,8 +45,8 @@ export interface InvocationOptions {
   /** The system of the actor's latest tree, which replaces that of the spec after a failed step. */
   system(): InvocationSpec["system"];
   report(report: InvocationReport): void;
-  emit(event: AnyEventObject): void;
-  /** Receives what the invocation throws while it is being stopped. */
+  emit(event: AnyEventObject): unknown;
+  /** Receives what the invocation throws while it is being stopped, and what its listeners throw. */
   complain(thrown: unknown): void;
 }
 
@@ -95,9 +98,10 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     else changed();
   };
   actor.subscribe({ next: changed, error: failed });
-  actor.on("*", (event: AnyEventObject) => {
-    if (!isStopped) options.emit(event);
-  });
+  const owner: ListenerOwner = { listenerFailed: (thrown) => options.complain(thrown) };
+  Reflect.set(parent.system, OWNER, owner);
+  guardListenersOf(actor as AnyActor);
+  actor.on("*", (event: AnyEventObject) => isStopped || options.emit(event));
   parent.subscribe({ error: (thrown) => options.complain(thrown) });
   parent.start();
   return {
