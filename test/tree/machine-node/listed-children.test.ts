@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { type AnyEventObject, assign, createMachine, sendParent } from "xstate";
 import { createNode, machineAt, type MachineOptions, nodeChildren, nodeOf } from "../../../src/index.js";
-import { puppet, stage } from "./stage.js";
+import { listener, puppet, stage } from "./stage.js";
 
 const named = (...ids: string[]) => ids.map((id) => ({ id, args: id }));
 const round = (args: string) => [{ id: "a", args }];
@@ -20,7 +20,8 @@ async function lister(
   const all = stage();
   const { world, logger } = all;
   const lives: string[] = [];
-  const top = all.add("top");
+  const { heard, machine: topMachine } = listener();
+  const top = all.add("top", { machine: topMachine });
   const hq = world.process("top.hq", (here) => {
     const { clock } = here;
     const start = async ({ path, transport, args }: { path: string; transport: never; args: unknown }) => {
@@ -69,7 +70,7 @@ async function lister(
     await world.run(100);
     await list(round("next"), 20);
   };
-  return { ...all, nodes: { top, hq, near }, hq, lives, send, steps, list, listBehindBusyChild, outcome };
+  return { ...all, nodes: { top, hq, near }, hq, lives, heard, send, steps, list, listBehindBusyChild, outcome };
 }
 
 describe("an event", () => {
@@ -113,14 +114,16 @@ describe("an event", () => {
     expect(lives).toEqual(["start 2", "ping 2"]);
   });
 
-  it("draws one warning if its target names both the root and a child", async () => {
-    const { list, steps, logged } = await lister();
-    await steps([{ ...PING, to: "top" }]);
+  it("is dropped if its target is the bare name of both the root and a child", async () => {
+    const { list, steps, logged, lives, heard } = await lister();
     await list(named("top"));
     await steps([{ ...PING, to: "top.hq.top" }]);
-    expect(logged("machine.ambiguousTarget")).toEqual([]);
-    await steps([1, 2].map(() => ({ ...PING, to: "top" })));
-    expect(logged("machine.ambiguousTarget")).toMatchObject([{ target: "top" }]);
+    await steps([{ ...PING, to: "top.hq" }]);
+    expect(logged("machine.dropped")).toEqual([]);
+    await steps([{ ...PING, to: "top" }]);
+    expect(logged("machine.dropped")).toMatchObject([{ target: "top" }]);
+    expect(heard).toEqual([]);
+    expect(lives.filter((line) => line.startsWith("ping"))).toHaveLength(1);
   });
 });
 
