@@ -112,8 +112,8 @@ describe("until all", () => {
     ]);
     const again = await world.settle(shop.fanOut(IDS, "some", []).outcomes, 1_000);
     expect(again.map(brief)).toContain("a notStarted");
-    // "*" means those who are ready.
-    expect(await world.settle(shop.fanOut("*", "some", []).outcomes, 1_000)).toHaveLength(3);
+    const all = await world.settle(shop.fanOut("*", "some", []).outcomes, 1_000);
+    expect(all.map(brief).toSorted()).toEqual(again.map(brief).toSorted());
   });
 
   test("nobody to ask", async () => {

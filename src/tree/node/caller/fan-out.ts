@@ -14,14 +14,15 @@ export function completionsNeeded(until: FanOutOptions["until"], targets: number
   return needed;
 }
 
-/** What a fan-out is made of: a call for each target, or one for all. */
-export interface FanOutCalls {
-  /** The calls, none of them started; each tells `done` how its target ended. */
-  readonly calls: (done: (outcome: CommandOutcome) => void) => readonly Dispatch[];
-  readonly start: (call: Dispatch, place: number) => void;
+/** The call to one target. */
+export interface FanOutCall {
+  readonly dispatch: Dispatch;
+  readonly start: () => void;
 }
 
-export interface FanOutPlan extends FanOutCalls {
+export interface FanOutPlan {
+  /** Makes the calls, none of them started; each tells `done` how its target ended. */
+  readonly calls: (done: (outcome: CommandOutcome) => void) => readonly FanOutCall[];
   readonly name: string;
   readonly path: string;
   /** How many targets there are. */
@@ -30,9 +31,10 @@ export interface FanOutPlan extends FanOutCalls {
   readonly signal: AbortSignal | undefined;
 }
 
-export function runFanOut(plan: FanOutPlan): FanOut<never> {
+/** `begin` gets the function that starts the calls. */
+export function runFanOut(plan: FanOutPlan, begin: (start: () => void) => void): FanOut<never> {
   const run = new FanOutRun(plan);
-  run.start();
+  begin(() => run.start());
   // Users who iterate instead need not handle this promise.
   run.outcomes.catch(() => {});
   return run as FanOut as FanOut<never>;
@@ -47,7 +49,7 @@ class FanOutRun implements FanOut {
   #isStopped = false;
   #completions = 0;
   #forgetSignal: (() => void) | null = null;
-  #calls: readonly Dispatch[] = [];
+  #calls: readonly FanOutCall[] = [];
   #resolve: (outcomes: readonly CommandOutcome[]) => void = () => {};
   #reject: (reason: unknown) => void = () => {};
 
@@ -66,11 +68,11 @@ class FanOutRun implements FanOut {
     this.#isStopped = signal?.aborted === true;
     if (signal !== undefined && !this.#isStopped) this.#forgetSignal = onAbort(signal, this.#stop);
     this.#calls = this.#plan.calls((outcome) => this.#note(outcome));
-    this.#calls.forEach((call, place) => {
+    for (const { dispatch, start } of this.#calls) {
       // What was started before may have decided it already.
-      if (this.#isStopped) call.abort();
-      else this.#plan.start(call, place);
-    });
+      if (this.#isStopped) dispatch.abort();
+      else start();
+    }
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<CommandOutcome, void, void> {
@@ -101,7 +103,7 @@ class FanOutRun implements FanOut {
   readonly #stop = (): void => {
     if (this.#isStopped) return;
     this.#isStopped = true;
-    for (const call of this.#calls) call.abort();
+    for (const { dispatch } of this.#calls) dispatch.abort();
   };
 
   #end(): void {

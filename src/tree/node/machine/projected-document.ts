@@ -50,6 +50,21 @@ export class ProjectedDocument {
     else if (result !== undefined && result !== this.#lastShared) this.#followShared(result);
   }
 
+  /** As `follow`, but publishes own documents only if one of these children's has changed, and makes no others. */
+  followFor(ids: readonly string[], result: unknown): void {
+    if (typeof result !== "function") return this.follow(result);
+    const before = this.#given;
+    this.#documentOf = result as DocumentOf;
+    const isChanged = (id: string): boolean => {
+      const known = before?.get(id);
+      return known !== undefined && (this.#tryMake(id, known, []) ?? known)?.digest !== known?.digest;
+    };
+    if (before !== null && !ids.some(isChanged)) return;
+    this.#published = { kind: "own", given: before ?? new Map() };
+    this.#lastShared = undefined;
+    this.#runtime.work.documents.publishEncoded((id) => this.#give(id));
+  }
+
   #followShared(document: unknown): void {
     const digest = digestOf(this.#encode(document));
     const isKnown = this.#published?.kind === "shared" && this.#published.digest === digest;

@@ -22,6 +22,8 @@ export class PoolCall extends CallEntry {
 export interface AttemptPort {
   /** The path of the pool's parent, which made the calls that name no caller. */
   readonly caller: string;
+  /** Returns the version of the parent's document for which a call must wait at the member, or 0. */
+  orderCall(content: CallContent): number;
   answered(entry: PoolCall, member: Member, outcome: Outcome): void;
   /** A handler that had outlived its call has ended. */
   slotFreed(): void;
@@ -43,7 +45,7 @@ export class Attempt implements OutgoingCall, CallSink {
 
   constructor(port: AttemptPort, entry: PoolCall, members: Members, member: Member) {
     this.id = entry.call.id;
-    this.content = forMember(entry.call, port.caller);
+    this.content = forMember(entry.call, port);
     this.#port = port;
     this.#entry = entry;
     this.#members = members;
@@ -97,16 +99,16 @@ export class Attempt implements OutgoingCall, CallSink {
 }
 
 /** Never idempotent: a link would keep such a call for a member that is lost, while others could run it. */
-function forMember({ id, content }: OutgoingCall, caller: string): CallContent {
+function forMember({ id, content }: OutgoingCall, port: AttemptPort): CallContent {
   return {
     name: content.name,
     input: content.input,
     deadlineAtMs: content.deadlineAtMs,
     sendUntilMs: content.sendUntilMs ?? content.deadlineAtMs,
     idempotent: false,
-    minSyncVersion: content.minSyncVersion,
+    minSyncVersion: Math.max(content.minSyncVersion, port.orderCall(content)),
     meta: content.meta,
     urgent: content.urgent,
-    origin: content.origin ?? { caller, correlationId: id, hops: 0 },
+    origin: content.origin ?? { caller: port.caller, correlationId: id, hops: 0 },
   };
 }

@@ -1,0 +1,48 @@
+/**
+ * Keeps a user's call behind the documents that its node has published, or that its machine's latest step implies.
+ *
+ * Both functions send what is due, and return the version for which the call must wait at the child, or 0 if it need not
+ * wait. Call them just before the call leaves. The library's own calls read no document, and never wait.
+ */
+import type { CallContent } from "../../calls/call-entry.js";
+import { isLibraryCall } from "../../protocol/direct.js";
+import type { NodeCore } from "../core/core.js";
+import type { ChildLink } from "./child-link.js";
+
+/** The part of `ChildDocuments` that knows what each child has. */
+export interface DocumentOrder {
+  readonly version: number;
+  orderCall(link: ChildLink): number;
+  orderCallToPool(link: ChildLink): number;
+  orderBroadcast(links: readonly ChildLink[]): number | null;
+}
+
+export interface OrderingParent {
+  readonly core: NodeCore;
+  /** Null before the node's first document. */
+  readonly documents: DocumentOrder | null;
+}
+
+/** A call that asks for the latest version itself waits for it in any case. */
+export type OrderedCall = Pick<CallContent, "name" | "minSyncVersion">;
+
+export function orderCall(parent: OrderingParent, link: ChildLink, { name, minSyncVersion }: OrderedCall): number {
+  const { machine } = parent.core;
+  if ((parent.documents === null && machine?.hasDocument !== true) || isLibraryCall(name)) return 0;
+  machine?.updateDocuments([link]);
+  const { documents } = parent;
+  if (documents === null || minSyncVersion >= documents.version) return 0;
+  return link.pool === null ? documents.orderCall(link) : documents.orderCallToPool(link);
+}
+
+/** Returns null if each child needs a call of its own. */
+export function orderBroadcast(
+  parent: OrderingParent,
+  links: readonly ChildLink[],
+  { name, minSyncVersion }: OrderedCall,
+): number | null {
+  if (isLibraryCall(name)) return 0;
+  parent.core.machine?.updateDocuments(links);
+  const { documents } = parent;
+  return documents === null || minSyncVersion >= documents.version ? 0 : documents.orderBroadcast(links);
+}
