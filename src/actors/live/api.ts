@@ -158,7 +158,7 @@ export interface BroadcastOptions {
 /** A live actor in a room. */
 export interface RoomMember<Meta = unknown> {
   readonly id: string;
-  /** What the member has passed to `join`. Readers share it, so do not change it. */
+  /** What the member has passed to `join`. Each call of `members` or `watch` gets its own copy. */
   readonly meta: Meta;
 }
 

@@ -4,7 +4,7 @@ import { whenAborted } from "../../../base/async/abort.js";
 import { sleep } from "../../../base/async/sleep.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { RoomChange, RoomMember } from "../api.js";
-import type { Presence } from "./presence.js";
+import { type Presence, readersCopy } from "./presence.js";
 import type { Rooms } from "./rooms.js";
 
 const INTERVAL_MS = 100;
@@ -19,17 +19,29 @@ export async function* presenceChanges(
   signal: AbortSignal,
 ): AsyncGenerator<RoomChange, void> {
   let last: readonly RoomMember[] | null = null;
+  const copy = memberCopier();
   while (!signal.aborted) {
     const members = presence.members(room);
     if (local.delivered !== null) await local.delivered; // RMS3
     const { joined, left } = sharedDifference(last ?? [], members);
     if (last === null || joined.length + left.length > 0)
-      yield { members: [...members], joined: [...joined], left: [...left] };
+      yield { members: members.map(copy), joined: joined.map(copy), left: left.map(copy) };
     const nextAtMs = clock.now() + INTERVAL_MS;
     last = members;
     if (presence.members(room) === last) await nextChange(presence, room, signal);
     if (clock.now() < nextAtMs) await sleep(clock, Math.ceil(nextAtMs - clock.now()), signal);
   }
+}
+
+/** Returns a function that copies each member once for one watch, and not again for each change of the room. */
+function memberCopier(): (member: RoomMember) => RoomMember {
+  const copies = new WeakMap<RoomMember, RoomMember>();
+  return (member) => {
+    if (typeof member.meta !== "object") return member;
+    const copy = copies.get(member) ?? readersCopy(member);
+    copies.set(member, copy);
+    return copy;
+  };
 }
 
 function sharedDifference(before: readonly RoomMember[], members: readonly RoomMember[]): RoomChange {

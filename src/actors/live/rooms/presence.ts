@@ -1,4 +1,5 @@
 /** Who is in which room, in all replicas. A change takes constant time; a room is sorted when it is read. */
+import { ownCopy } from "../../../base/own-copy.js";
 import { decodePayload } from "../../../tree/protocol/payload.js";
 import { compareIds } from "../../state/names.js";
 import type { RoomMember } from "../api.js";
@@ -98,6 +99,12 @@ export class Presence {
     for (const callback of this.#waiting.get(room) ?? []) callback();
     this.#waiting.delete(room);
   }
+}
+
+/** Returns the member with a `meta` that its reader may change. A member without an object there is frozen, and shared. */
+export function readersCopy(member: RoomMember): RoomMember {
+  const { id, meta } = member;
+  return typeof meta === "object" && meta !== null ? Object.freeze({ id, meta: ownCopy(meta) }) : member;
 }
 
 function newestFirst(a: Entry, b: Entry): number {
