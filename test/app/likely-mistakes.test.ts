@@ -2,9 +2,7 @@
 import { expect, it } from "vitest";
 import { createMachine, sendTo, setup, spawnChild, stopChild } from "xstate";
 import { actorKind, liveKind, sendToRoom, startApp } from "../../src/app.js";
-import { actorGateway, expose } from "../../src/gateway.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
-import { post } from "../web/gateway/stage.js";
 import { recorder } from "./shop.js";
 import { shopOn } from "./storages.js";
 
@@ -17,20 +15,6 @@ it("warns of a version that its release cannot follow", async () => {
   const actors = ["2.0.0", "2.0.0-rc.1"].map((version, place) => actorKind(`k${place}`, createMachine({ version })));
   await (await startApp({ ...SHOP, logger, actors })).stop();
   expect(warnings).toMatchObject([{ event: "actors.versionUnordered", kind: "k1" }]);
-});
-
-it("warns of a Set in a view, which reaches the page as an empty object", async () => {
-  const { logger, warnings } = recorder();
-  const cart = actorKind("cart", createMachine({}));
-  await using app = await startApp({ ...SHOP, logger, actors: [cart] });
-  await app.actors.of(cart).create("c");
-  const kinds = [expose(cart, { allow: () => true, context: () => ({ items: [{ sizes: new Set([1]) }] }) })];
-  using gateway = actorGateway(app, { authenticate: () => "ann", kinds });
-  for (let round = 0; round < 2; round++) {
-    const answer = await post(gateway as never, "watch", { actors: [{ kind: "cart", id: "c" }], once: true });
-    expect(await answer.text()).toContain('"sizes":{}');
-  }
-  expect(warnings).toMatchObject([{ event: "gateway.valueLost", kind: "cart" }]);
 });
 
 it("warns of a misspelled kind in sendToRoom, but not of an empty room or of another replica's kind", async () => {

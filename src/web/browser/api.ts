@@ -141,7 +141,8 @@ export interface ActorClient<Kinds = UntypedKinds> {
   subscribe(this: void, observer: Observer<ConnectionSnapshot>): Subscription;
   /**
    * Prepares the client for another user: waiting events fail with `CLOSED`, all snapshots return to `loading`, and the
-   * stream connects again with the current credentials. Call it after a sign-out and after a sign-in.
+   * stream connects again with the current credentials. Call it at a sign-out, so that the user's data leaves the page at
+   * once. Without it, the client learns of another user from the gateway's next answer.
    */
   reset(this: void): void;
   /** Ends the stream. Events that are still waiting fail with `CLOSED`. */

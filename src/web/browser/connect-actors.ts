@@ -21,7 +21,7 @@ export function connectActors<Gateway extends GatewayTypes = GatewayTypes>(
   options: ActorClientOptions = {},
 ): ActorClient<KindsOf<Gateway>> {
   checkOptions(options);
-  const connection = new Connection({ ...options, url: String(url).replace(/\/$/, "") });
+  const connection = new Connection({ ...options, url: String(url).replace(/\/$/, ""), login: {} });
   const { state } = connection;
   const client: ActorClient = {
     get status() {

@@ -26,7 +26,7 @@ export interface ActorGatewayOptions<User, Kinds extends readonly ExposedKind[] 
    * @default "/actors"
    */
   readonly basePath?: string;
-  /** Returns what identifies a user, for idempotency keys and limits. @default the user's `id`, or the user if it is a string */
+  /** Returns what identifies a user, for idempotency keys, waiting events and limits. It must stay the same when a token is renewed. @default the user's `id`, or the user if it is a string */
   readonly userId?: (user: NoInfer<User>) => string;
   /**
    * The other origins whose pages may use the gateway, with cookies, such as `https://app.example.com`.

@@ -16,7 +16,22 @@ const text = fc.oneof(
 );
 const key = fc.oneof(
   text,
-  fc.constantFrom("$", "$$", "$date", "$$date", "$bigint", "$bytes", "__proto__", "constructor", "prototype", "toJSON"),
+  fc.constantFrom(
+    "$",
+    "$$",
+    "$map",
+    "$set",
+    "$number",
+    "$undefined",
+    "$date",
+    "$$date",
+    "$bigint",
+    "$bytes",
+    "__proto__",
+    "constructor",
+    "prototype",
+    "toJSON",
+  ),
 );
 const objectOf = <Value>(keys: fc.Arbitrary<string>, values: fc.Arbitrary<Value>) =>
   fc.array(fc.tuple(keys, values), { maxLength: 3 }).map((entries) => Object.fromEntries(entries));

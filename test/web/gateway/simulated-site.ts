@@ -182,6 +182,7 @@ export async function simulatedSite({ seed = 1, skewMs = 0, whileAllowing, gatew
     failures,
     state,
     traffic,
+    fetch,
     rooms,
     settle: <Value>(promise: Promise<Value>) => cluster.settle(promise),
     pass: (ms: number) => world.run(ms),
