@@ -13,3 +13,8 @@ export interface StoredError {
   /** The first parts of an `AggregateError`. */
   readonly errors?: readonly StoredError[];
 }
+
+/** Returns the error's `name` if that names a class. Only an `Error` has a stack; another object's `name` may be a customer's. */
+export function classNameOf({ name, stack }: StoredError): string | undefined {
+  return stack !== undefined || /(?:Error|Exception)$/.test(name ?? "") ? name : undefined;
+}

@@ -1,6 +1,7 @@
 /** Logs an attempt that has failed or was interrupted, at the worker that ran it. */
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import type { Assignment } from "../../../machines/tasks/requests.js";
+import { KEPT_TEXT } from "../../base/logging/kept-text.js";
 import { toError } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
@@ -12,8 +13,10 @@ export function logFailure(node: Endpoint, assignment: Assignment, thrown: unkno
   const { id, type, attempt, worker, actor } = assignment;
   const err = toError(thrown) === thrown ? thrown : new Error(message);
   const logger = coreOf(node)?.log;
-  const fields = { path: node.path, task: id, type, attempt, worker, ...(actor && { actor }), err };
-  const text = `attempt ${attempt} of task ${id} (${type}) failed: ${message}`;
+  const lead = `attempt ${attempt} of task ${id} (${type}) failed: `;
+  const about = { path: node.path, task: id, type, attempt, worker, ...(actor && { actor }) };
+  const fields = { ...about, err, [KEPT_TEXT]: lead + stored.message };
+  const text = lead + message;
   if (assignment.isAwaited === true) logger?.warn({ event: "task.failed", ...fields }, text);
   else logger?.error({ event: "task.failed", ...fields }, text);
 }

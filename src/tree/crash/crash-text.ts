@@ -1,4 +1,6 @@
 /** Describes what has crashed a machine. Clients of web services often reject with a record, whose values no message may hold. */
+import { KEPT_TEXT } from "../../base/logging/kept-text.js";
+import type { Logger } from "../../base/logging/logger.js";
 import { isThrownData, printedDataOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { isSecretName, redactSecrets } from "../../base/secrets.js";
 import { isError } from "../protocol/stored-error.js";
@@ -18,6 +20,11 @@ export function crashTextForLog(thrown: unknown): string {
   const said = isThrownData(thrown) ? printedDataOf(thrown) : textOf(thrown);
   const parts = [said, fieldsOf(thrown)].filter((part) => part !== null);
   return parts.length === 0 ? textOf(thrown) : parts.join(" ");
+}
+
+/** Logs a crash as `lead: what was thrown`. The text that the node keeps for the dashboard has no values. */
+export function logCrash(log: Logger, fields: object, lead: string, thrown: unknown): void {
+  log.error({ ...fields, [KEPT_TEXT]: `${lead}: ${textOf(thrown)}` }, `${lead}: ${crashTextForLog(thrown)}`);
 }
 
 /** Returns a record's scalar fields as JSON, or null. Nested ones are left out, because they often hold the failed request. */
