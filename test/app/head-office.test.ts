@@ -122,12 +122,9 @@ it("logs the rejection of an async extend", async () => {
   expect(warnings.map(({ message }) => message)).toEqual([expect.stringContaining("parts.root.extend")]);
 });
 
-it.each([
-  ["extend", 5],
-  ["authorizeActors", true],
-])("rejects parts.root.%s: %s", async (name, value) => {
-  const error = await failureOf(starters[0][1]({ parts: { root: { [name]: value } } }));
-  expect(error).toMatchObject({ code: "INVALID_OPTION", option: `parts.root.${name}` });
+it("rejects a parts.root.extend that is no function", async () => {
+  const error = await failureOf(starters[0][1]({ parts: { root: { extend: 5 as never } } }));
+  expect(error).toMatchObject({ code: "INVALID_OPTION", option: "parts.root.extend" });
 });
 
 it.each([

@@ -5,8 +5,8 @@ import { DESK, HOME, nameOf, ROOT, type Setting, SITE } from "./table.js";
 
 const SAMPLE: readonly Setting[] = [
   { replicas: 2, place: ROOT, rule: "authorize admits all but replicas", options: {} },
-  { replicas: 1, place: HOME, rule: "confine grants all that it can", options: { authorizeActors: true } },
-  { replicas: 2, place: DESK, rule: "authorize admits only replicas", options: { authorizeActors: true } },
+  { replicas: 1, place: HOME, rule: "confine grants all that it can", options: {} },
+  { replicas: 2, place: DESK, rule: "authorize admits only replicas", options: {} },
   { replicas: 1, place: SITE, rule: "authorize admits no caller", options: {} },
 ];
 

@@ -26,7 +26,16 @@ export class Shop {
   readonly world = new SimulatedWorld({ seed: 1 });
   /** Set once the first replica has started. As everybody's ancestor, it passes every rule. */
   root!: Node;
+  /** The messages that were logged as warnings. */
+  readonly warnings: string[] = [];
   readonly #log = logbook();
+  readonly #logger = {
+    ...this.#log.logger,
+    warn: (fields: object, message: string): void => {
+      this.warnings.push(message);
+      this.#log.logger.warn(fields, message);
+    },
+  };
   readonly #server = new SimulatedServer(this.world.clock, this.world.random, { added: () => {}, cut: () => {} });
   readonly #actors = memoryActors({ shards: 1 });
   readonly #rootOptions: object;
@@ -43,7 +52,7 @@ export class Shop {
   /** The options of a node or client in a process of its own. */
   process(name: string) {
     const { clock, transport, random } = this.world.network.host(name);
-    return { clock, transport, random, logger: this.#log.logger };
+    return { clock, transport, random, logger: this.#logger };
   }
 
   /** Only the first replica can be the root. */
@@ -51,7 +60,7 @@ export class Shop {
     const host = this.world.network.host(id);
     const { clock, transport, random } = host;
     const root = { random, ...this.#rootOptions, extend: (made: Node) => void (this.root = made) };
-    const given = { name: "shop", storage: "postgres://simulated/shop", logger: this.#log.logger, ...hosted };
+    const given = { name: "shop", storage: "postgres://simulated/shop", logger: this.#logger, ...hosted };
     const parts = { node: { random, ...node }, root };
     const options = resolveAppOptions({ ...given, canBeRoot: this.root === undefined, parts } as never);
     const log = simulatedLog(this.#server, host, { cutUntilMs: 0 });

@@ -80,7 +80,7 @@ export interface Setting {
   readonly place: string | null;
   readonly rule: keyof typeof RULES;
   /** The further options of that node. `authorizeCacheMs` opens direct routes, and must change no cell. */
-  readonly options: { readonly authorizeActors?: true; readonly authorizeCacheMs?: number };
+  readonly options: { readonly authorizeCacheMs?: number };
 }
 
 export interface Cell {
@@ -101,9 +101,7 @@ export const SETTINGS: readonly Setting[] = ([1, 2] as const).flatMap((replicas)
 });
 
 function optionsAt(place: string, rule: Setting["rule"]): Setting["options"][] {
-  if (place !== ROOT) return [{}, { authorizeActors: true }];
-  // The root rejects `authorizeActors`.
-  return "admits" in RULES[rule] ? [{}, { authorizeCacheMs: 60_000 }] : [{}];
+  return place === ROOT && "admits" in RULES[rule] ? [{}, { authorizeCacheMs: 60_000 }] : [{}];
 }
 
 export function nameOf({ replicas, place, rule, options }: Setting): string {
@@ -131,15 +129,15 @@ const isWithin = (path: string, top: string): boolean => path === top || isBelow
 const childOn = (parent: string, path: string): string => path.split(".", parent.split(".").length + 1).join(".");
 
 export function isAllowed(setting: Setting, cell: Cell): boolean {
-  const { place, options } = setting;
+  const { place } = setting;
   if (place === null) return true;
   const rule: Rule = RULES[setting.rule];
   const way: Way = WAYS[cell.way];
   const sender = SENDERS[cell.sender].path;
   const caller = way.madeBy?.find((ancestor) => isBelow(sender, ancestor)) ?? sender;
 
-  // With `authorizeActors`, both rules of a node between the sender and the caller decide, the caller included.
-  const isAsked = options.authorizeActors === true && isBelow(sender, place) && isWithin(place, caller);
+  // Both rules of a node between the sender and the caller decide, the caller included.
+  const isAsked = isBelow(sender, place) && isWithin(place, caller);
   if (isAsked && rule.admits?.(sender) !== true) return false;
 
   return passesConfine(place, rule, way, caller, cell.target) && passesAuthorize(place, rule, way, caller, cell.target);

@@ -6,7 +6,7 @@ import { World } from "./kit.js";
 test("a rule for actors still decides after a second copy of its node has ended", async () => {
   const world = new World();
   const process = world.process();
-  const guarded = { process, path: "shop.plugins", authorize: () => false, authorizeActors: true };
+  const guarded = { process, path: "shop.plugins", authorize: () => false };
   const shop = world.node({ process, path: "shop" });
   const copy = world.node(guarded);
   await shop.start();

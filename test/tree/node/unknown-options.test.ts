@@ -84,27 +84,17 @@ test("natsPermissions() rejects confine for confined", () => {
   expect(() => natsPermissions("hq.leeds", options)).toThrow(/confine must be one of .*confined/);
 });
 
-test("an application warns about confine under parts.node alone", async () => {
-  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  await using _ = await testApp({ name: "shop", logger: "silent", parts: { node: { confine: () => ({}) } } });
-  expect(String(warn.mock.calls[0]?.[0])).toContain("parts.node.confine must be beside parts.root.confine");
-});
-
 const confine = () => ({});
 
-test.for([
-  [{ node: { confine, authorizeActors: true } }, []],
-  [{ node: { confine, authorizeActors: false } }, ["parts.node.confine must be"]],
-  [{ root: { confine, authorizeActors: false }, node: { authorizeActors: false } }, []],
-] as const)("an application with the parts %o warns of %j", async ([parts, expected]) => {
+test("an application that confines only the children of its replicas starts without a warning", async () => {
   using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  await using _ = await testApp({ name: "shop", logger: "silent", parts });
-  expect(warn.mock.calls.map(([each]) => String(each))).toEqual(expected.map((text) => expect.stringContaining(text)));
+  await using _ = await testApp({ name: "shop", logger: "silent", parts: { node: { confine } } });
+  expect(warn).not.toHaveBeenCalled();
 });
 
 test.for([
-  [{ root: { confine, authorizeActors: true } }, "parts.root.authorizeActors must be left out"],
-  [{ root: { confine }, node: { authorizeActors: true } }, "authorizeActors must be beside authorize or confine"],
+  [{ root: { confine, authorizeActors: false } as object }, /authorizeActors must be one of/],
+  [{ node: { confine, authorizeActors: true } as object }, /authorizeActors must be one of/],
   [{ root: { extend: true as never } }, "parts.root.extend must be a function"],
 ] as const)("an application with the parts %o is rejected", async ([parts, text]) => {
   await expect(testApp({ name: "shop", logger: "silent", parts })).rejects.toThrow(text);

@@ -1,8 +1,8 @@
-/** What the table of access rules does not show of `authorizeActors`: the rule's argument, the log, and the ends of nodes. */
+/** What the table of access rules does not show of sends to actors: the rule's argument, the log, and the ends of nodes. */
 import { expect, it, vi } from "vitest";
 import { assign, createMachine } from "xstate";
 import { callLive, sendToActor, sendToRoom } from "../../../src/app.js";
-import { createNode, machineAt, memoryTransport, type PassingCall, type StartContext } from "../../../src/index.js";
+import { createNode, machineAt, type PassingCall, type StartContext } from "../../../src/index.js";
 import { CREATE, note, receivers, sender } from "../../actors/sending/kit.js";
 import { nodeChild, Shop } from "./shop.js";
 
@@ -35,7 +35,7 @@ async function start(options: object, ofReplica: object = {}) {
 
 it("asks the rule once for each send, with the sender, the replica and the operation", async () => {
   const authorize = vi.fn(() => true);
-  const { tell, heard } = await start({ authorize, authorizeActors: true });
+  const { tell, heard } = await start({ authorize });
   await tell("a", "finish");
   const names = ["ft.actor.bill.send", "ft.live.send", "ft.live.relay"];
   expect(authorize.mock.calls).toEqual(names.map((name) => [{ caller: `${DESK}.a`, path: HOME, name }]));
@@ -49,7 +49,6 @@ it.each([
 ])("drops only the send that the rule denies as %s, and logs %s", async (denied, event, expected) => {
   const { shop, tell, heard } = await start({
     authorize: ({ name }: PassingCall) => name !== denied,
-    authorizeActors: true,
   });
   await tell("a");
   expect(heard).toMatchObject(expected);
@@ -62,49 +61,31 @@ it("fails a denied callLive with FORBIDDEN", async () => {
   const onError = { actions: assign({ code: ({ event }) => (event["error"] as { code: string }).code }) };
   const invoke = { src: callLive(live), input: { id: "x", event: { type: "note" } }, onError };
   const children = [{ id: "c", machine: createMachine({ context: {}, invoke } as never) }];
-  await shop.settle(
-    app.node.startChild(nodeChild("locked", { authorize: () => false, authorizeActors: true, children })),
-  );
+  await shop.settle(app.node.startChild(nodeChild("locked", { authorize: () => false, children })));
   await shop.world.run(500);
   expect((await shop.settle(machineAt(app.node, `${HOME}.locked.c`).get())).context).toEqual({ code: "FORBIDDEN" });
 });
 
 it("lets only the child through that confine trusts, and names the other one", async () => {
   const confine = (id: string) => (id === "a" ? "trusted" : { calls: ["*"] });
-  const { shop, tell, heard } = await start({ confine, authorizeActors: true });
+  const { shop, tell, heard } = await start({ confine });
   for (const id of ["b", "a"]) await tell(id);
   expect(heard).toMatchObject({ durable: ["a"], live: ["a", "a"] });
   expect(shop.logged("child.rejected")).toMatchObject([{ path: DESK, child: `${DESK}.b` }]);
 });
 
-it("asks every rule on the way that has the option", async () => {
+it("asks every rule on the way", async () => {
   const authorize = ({ caller }: PassingCall) => caller === `${DESK}.a`;
-  const { tell, heard } = await start(
-    { authorize: () => true, authorizeActors: true },
-    { authorize, authorizeActors: true },
-  );
+  const { tell, heard } = await start({ authorize: () => true }, { authorize });
   for (const id of ["b", "a"]) await tell(id);
   expect(heard).toMatchObject({ durable: ["a"], live: ["a", "a"] });
 });
 
-it.each([
-  [{}, 1],
-  [{ authorizeActors: false }, 0],
-])("never calls authorize with %j, and logs %i warning", async (option, warnings) => {
-  const authorize = vi.fn(() => false);
-  const { shop, tell, heard } = await start({ authorize, ...option });
-  for (const id of ["a", "b"]) await tell(id);
-  expect(heard.durable).toEqual(["a", "b"]);
-  expect(authorize).not.toHaveBeenCalled();
-  expect(shop.logged("rule.skipped")).toHaveLength(warnings);
-});
-
-it("warns of a confined child, but not of a trusted one or of the replica's own authorize", async () => {
-  const confine = (id: string) => (id === "a" ? "trusted" : {});
-  const { shop, tell, heard } = await start({ confine }, { authorize: () => false });
-  for (const id of ["a", "b"]) await tell(id);
-  expect(heard.durable).toEqual(["a", "b"]);
-  expect(shop.logged("rule.skipped")).toMatchObject([{ path: DESK, rule: "confine", caller: `${DESK}.b` }]);
+it("warns of each kind of send that the replica's own rule denies, and names the sender and the rule", async () => {
+  const { shop, tell, heard } = await start({}, { authorize: () => false });
+  await tell("a");
+  expect(heard).toMatchObject({ durable: [], live: [] });
+  expect(shop.warnings.filter((message) => message.includes(`${HOME} does not let ${DESK}.a call`))).toHaveLength(3);
 });
 
 it("keeps denying a child that outlives the node with the rule", async () => {
@@ -112,7 +93,7 @@ it("keeps denying a child that outlives the node with the rule", async () => {
   let place!: Omit<StartContext, "path">;
   const startGate = (context: StartContext) => {
     place = context;
-    return nodeChild("gate", { authorize: () => false, authorizeActors: true }).start(context);
+    return nodeChild("gate", { authorize: () => false }).start(context);
   };
   await shop.settle(app.node.startChild({ id: "gate", start: startGate }));
   const { transport, clock, random } = place;
@@ -123,9 +104,4 @@ it("keeps denying a child that outlives the node with the rule", async () => {
   await shop.world.run(500);
   expect(heard).toMatchObject({ durable: [], live: [] });
   expect(shop.logged("live.messageLost")).toHaveLength(1);
-});
-
-it("rejects a value that is no boolean", () => {
-  const options = { path: "shop", transport: memoryTransport(), authorizeActors: "yes" as never };
-  expect(() => createNode(options)).toThrow("authorizeActors must be");
 });
