@@ -298,26 +298,20 @@ describe.each(["recover", "drain", "hold", "release", "restart"] as const)("who 
     expect(await act(action, "shop.a.x", shop)).toHaveProperty("done");
   });
 
-  test("whom the node's rule names", async () => {
-    const { b, workers, act } = await operatedTree({
-      a: { authorize: () => true },
-      x: { authorize: ({ caller }) => caller === "shop.b" },
-    });
+  test("no node of another branch, although every rule on the way admits it", async () => {
+    const authorize = () => true;
+    const { b, workers, act } = await operatedTree({ shop: { authorize }, a: { authorize }, x: { authorize } });
+    await expect(act(action, "shop.a.x", b)).rejects.toMatchObject(FORBIDDEN);
+    expect(workers).toHaveLength(1);
+    expect(await act(action, "shop.a.x")).toHaveProperty("done");
+  });
+
+  test("no client that the node's rule denies, but still an ancestor", async () => {
+    const { shop, workers, act } = await operatedTree({ x: { authorize: () => false } });
     await expect(act(action, "shop.a.x")).rejects.toMatchObject(FORBIDDEN);
     expect(workers).toHaveLength(1);
-    expect(await act(action, "shop.a.x", b)).toHaveProperty("done");
+    expect(await act(action, "shop.a.x", shop)).toHaveProperty("done");
   });
-});
-
-test("a node warns once if only its rule admits an action", async () => {
-  const { shop, a, lines, act } = await operatedTree({ b: { authorize: ({ name }) => name !== "refund" } });
-  const warnings = () => lines.filter(({ event }) => event === "operator.admitted");
-  await act("hold", "shop.b");
-  await act("release", "shop.b", shop);
-  expect(warnings()).toEqual([]);
-  await act("hold", "shop.b", a);
-  expect(await act("drain", "shop.b", a)).toMatchObject({ done: true });
-  expect(warnings()).toMatchObject([{ path: "shop.b", caller: "shop.a" }]);
 });
 
 test("an action needs a name, and is recorded with it and with the true caller", async () => {
