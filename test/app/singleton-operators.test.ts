@@ -1,5 +1,6 @@
 /** What the tree and the incidents show of a singleton. */
 import { expect, it } from "vitest";
+import { createClient } from "../../src/index.js";
 import { singletonsRunningNowhere, stateOf, toneOfNode } from "../../src/operations/observe/words.js";
 import { nodeOperations } from "../../src/tree/node/operating/node-operations.js";
 import type { Incident } from "../../src/tree/protocol/incident.js";
@@ -72,12 +73,13 @@ it("reports a singleton whose leader cannot start it", async () => {
 
 it("lets an operator restart a singleton in place, and make a withdrawn replica stand again", async () => {
   const fleet = new Fleet();
-  const parts = { node: { authorize: () => true } };
-  const web = await fleet.start([]);
-  const first = await fleet.start([fleet.feed()], parts);
-  const second = await fleet.start([fleet.feed()], parts);
+  await fleet.start([]);
+  const first = await fleet.start();
+  const second = await fleet.start();
+  const { transport, clock, random } = fleet.world.network.host("ops");
+  const ops = createClient({ root: "shop", name: "ops", transport, clock, random });
   const restart = (member: Member) =>
-    fleet.settle(web.node.call(feedOf(member), nodeOperations.restart.command, { by: "ada" }));
+    fleet.settle(ops.call(feedOf(member), nodeOperations.restart.command, { by: "ada" }));
   const { token } = fleet.latest;
   expect([await restart(first), await restart(second)]).toMatchObject([{ done: true }, { done: false }]);
   expect(fleet.runs.map((run) => run.token)).toEqual([token, token]);

@@ -1,6 +1,6 @@
 /** What operators do to nodes, also while those stop, fail, hang or are replaced. */
 import { describe, expect, test } from "vitest";
-import { createNode, memoryTransport, nodeOperations, pool, poolAt } from "../../../src/index.js";
+import { createClient, createNode, memoryTransport, nodeOperations, pool, poolAt } from "../../../src/index.js";
 import type { SimulatedHost } from "../../../src/testing/world/simulated-host.js";
 import { SimulatedWorld } from "../../../src/testing/world/simulated-world.js";
 import { gate, states } from "./kit.js";
@@ -212,12 +212,15 @@ describe("restart", () => {
         ...detection,
       });
     };
-    const common = { logger: "silent", authorize: () => true, ...detection } as const;
+    const common = { logger: "silent", ...detection } as const;
     world.process("shop", (here) => createNode({ path: "shop", ...here, ...common, children: [{ id: "x", start }] }));
-    const b = world.process("b", (here) => createNode({ path: "shop.b", ...here, ...common }));
+    const { transport, clock, random } = world.network.host("ops");
+    const ops = createClient({ root: "shop", name: "ops", transport, clock, random, ...common });
     await world.run(3_000);
     const restart = () =>
-      b.call("shop.x", nodeOperations.restart, { by: "ada" }, { timeoutMs: 100_000 }).catch((error: unknown) => error);
+      ops
+        .call("shop.x", nodeOperations.restart, { by: "ada" }, { timeoutMs: 100_000 })
+        .catch((error: unknown) => error);
     return { world, hosts, restart };
   }
 
