@@ -13,6 +13,7 @@
  *     granted that epoch, and the parent's parent, up to the root, which outranks it.
  * Y6. An autonomous node counts as a root here, except that no child supersedes it: its parent might end the other copy
  *     at the same time. It probes as in Y4, and the copies settle which one stays (Z5).
+ * Y7. What an autonomous child says may raise an epoch as in Y1, Y3 and Y6. Where it could end us, `SiteReports` decides.
  *
  * Example: root P1 has epoch [1000] and child C. P1 is cut off; P2 starts at the same path with the clock at 1200, so epoch
  * [1200], and C attaches to it. The network heals. P1 beats; C refuses it with [1200], which is above [1000]: P1 gives way (Y2).
@@ -25,11 +26,12 @@ import type { NodeCore } from "../core/core.js";
 import type { EpochStore } from "../options/options.js";
 import type { Children } from "./children.js";
 import { storedEpoch } from "./root-epoch.js";
+import { SiteReports } from "./site-reports.js";
 
 export interface RivalryPort {
   readonly core: NodeCore;
   readonly children: Children;
-  readonly ending: { fenced(epoch: Epoch, explanation?: string): void };
+  readonly ending: { fenced(epoch: Epoch, explanation?: string): void; duplicate(): void };
   /** Tells our parent that one with this epoch was seen at its path. */
   readonly uplink: { tellNewerParent(epoch: Epoch): void } | null;
 }
@@ -41,6 +43,7 @@ const NO_LONGER_AUTONOMOUS =
   "its children have their epochs from an autonomous node: if you have removed the option autonomous, restart that node's remote children";
 
 export class Rivalry {
+  readonly sites: SiteReports;
   readonly #port: RivalryPort;
   #newest: Epoch = [];
   #isWaiting = false;
@@ -50,6 +53,18 @@ export class Rivalry {
 
   constructor(port: RivalryPort) {
     this.#port = port;
+    this.sites = new SiteReports(port);
+  }
+
+  /** As `seen`, for the autonomous child `id` (Y7). Returns whether the child may get a session. */
+  seenBySite(id: string, epoch: Epoch, isCertain: boolean): boolean {
+    const { core, children } = this.#port;
+    const isStartingRoot = core.takesOwnEpoch && !children.isEstablished;
+    if (isStartingRoot || core.isAutonomous || compareEpochs(epoch, core.epoch) <= 0)
+      return this.seen(epoch, isCertain);
+    const staysParent = this.sites.newerParentReported();
+    if (staysParent && isCertain) core.drop(id, "an autonomous child obeys another parent");
+    return staysParent;
   }
 
   /** A child names a newer parent; `isCertain` when it obeys it. Returns whether our epoch was raised above that. */

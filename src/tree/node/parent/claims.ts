@@ -8,7 +8,7 @@
  */
 import { compareEpochs, type Epoch, formatEpoch } from "../../../../machines/node/epoch.js";
 import { CONTESTED, isTakeoverAllowed, NO_TAKEOVERS, noteTakeover } from "../../../../machines/node/takeover-limit.js";
-import type { InitOpen, InitProbe, UpMessage } from "../../protocol/messages.js";
+import type { ErrorDuplicate, ErrorFenced, InitOpen, InitProbe, UpMessage } from "../../protocol/messages.js";
 import type { Channel } from "../../session/channel.js";
 import { RateLimit } from "../../../base/time/rate-limit.js";
 import type { NodeCore } from "../core/core.js";
@@ -77,7 +77,7 @@ export class Claims {
       return false;
     }
     if (isTakeoverAllowed(this.#takeovers, core.now(), CONTESTED)) return true;
-    this.#port.tell({ kind: "error.duplicate", seq: 0, boot: parentBoot });
+    this.#reject({ kind: "error.duplicate", seq: 0, boot: parentBoot });
     return false;
   }
 
@@ -121,6 +121,11 @@ export class Claims {
       this.#isContested = true;
     }
     const { parentEpoch } = this.#port;
-    if (this.#fenceLimit.allows(boot)) this.#port.tell({ kind: "error.fenced", seq: 0, boot, epoch: parentEpoch });
+    if (this.#fenceLimit.allows(boot)) this.#reject({ kind: "error.fenced", seq: 0, boot, epoch: parentEpoch });
+  }
+
+  /** The rejected parent may never have had a session with this node, and so cannot know that it is autonomous. */
+  #reject(message: ErrorFenced | ErrorDuplicate): void {
+    this.#port.tell(this.#port.core.isAutonomous ? { ...message, autonomous: true } : message);
   }
 }
