@@ -12,7 +12,7 @@ const UNCONFINED: Readonly<Record<Episode, readonly [seed: number, rule: Confine
   sendUndecodableValues: [1, "siblings-served"],
   fillQuotas: [1, "quota"],
   loopTightly: [1, "siblings-served"],
-  meetCopyOfParent: [1, "ancestors-stay"],
+  meetCopyOfParent: [6, "ancestors-stay"],
   reportNewerParent: [4, "ancestors-stay"],
   withdrawGrant: [1, "withdrawn"],
 };
@@ -28,6 +28,13 @@ describe.each(Object.keys(UNCONFINED) as Episode[])("the episode %s", (episode) 
     const { broken } = await simulateConfined(seed, { episodes: [episode], isConfining: false });
     expect(broken).toMatchObject([{ invariant: rule }]);
   });
+});
+
+test.each([
+  ["a region", 1],
+  ["the root", 4],
+])("an autonomous child that meets a copy of %s harms nobody without confine", async (_, seed) => {
+  expect((await simulateConfined(seed, { episodes: ["meetCopyOfParent"], isConfining: false })).broken).toEqual([]);
 });
 
 test.each(MEETINGS)("two copies come down to one for %s", async (meeting) => {
