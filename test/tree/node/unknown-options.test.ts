@@ -94,7 +94,7 @@ test("an application that confines only the children of its replicas starts with
 
 test.for([
   [{ root: { confine, authorizeActors: false } as object }, /authorizeActors must be one of/],
-  [{ node: { confine, authorizeActors: true } as object }, /authorizeActors must be one of/],
+  [{ node: { confine, authorizeActors: true } }, /authorizeActors must be one of/],
   [{ root: { extend: true as never } }, "parts.root.extend must be a function"],
 ] as const)("an application with the parts %o is rejected", async ([parts, text]) => {
   await expect(testApp({ name: "shop", logger: "silent", parts })).rejects.toThrow(text);
