@@ -54,6 +54,6 @@ test("work outlives a server and a root; doctor called a log without majority ok
 
   await servers[1]?.kill();
   await second.logged("serve.unsure");
-  await expect.poll(() => second.get("/readyz")).toMatch(/^503 .*majority/);
+  await expect.poll(() => second.get("/readyz")).toBe('503 {"live":true,"ready":false,"role":"leader"}\n');
   await expect.poll(cure).toContain("JetStream needs a majority");
 });

@@ -62,7 +62,7 @@ test("a standby takes over from a leader that stands still, which stands by agai
   expect(await statusAs("rebound.example.com", `${first.url}/metrics`)).toBe(403);
   await client.stop();
   await server.kill();
-  await expect.poll(() => first.get("/readyz")).toMatch(/^503 /);
+  await expect.poll(() => first.get("/readyz")).toMatch(/^503 {"live":true,"ready":false,"role":"\w+"}\s*$/);
   expect(await first.get("/metrics")).toContain('fractal_tree_host_up{node="shop"} 0');
   expect(await first.get("/livez")).toMatch(/^200 /);
 });

@@ -97,9 +97,9 @@ test(
 
     const shop = await start("shop.mts");
     await expect.poll(() => shop.get("/livez"), PATIENTLY).toMatch(/^200/);
-    expect(await shop.get("/readyz")).toMatch(/^503 .*orders/);
+    expect(await shop.get("/readyz")).toBe('503 {"live":true,"ready":false}\n');
     const orders = await start("orders.mts");
-    await expect.poll(() => shop.get("/readyz"), PATIENTLY).toBe('200 {"live":true,"ready":true,"why":""}\n');
+    await expect.poll(() => shop.get("/readyz"), PATIENTLY).toBe('200 {"live":true,"ready":true}\n');
     expect(await shop.get("/")).toBe('200 {"order":1}');
     await expect.poll(() => orders.get("/"), PATIENTLY).toBe("200 1 orders\n");
 

@@ -192,7 +192,9 @@ describe.each(["memory", "NATS"])("over %s", (kind) => {
     const get = (path: string) => fetch(`http://127.0.0.1:${port}/${path}`);
     const codes = () => Promise.all(["livez", "readyz?x", "other"].map(async (path) => (await get(path)).status));
     expect(await codes()).toEqual([200, 503, 404]);
-    expect(await (await get("readyz")).text()).toContain("has never answered");
+    expect(member.health.why).toContain("has never answered");
+    for (const path of ["livez", "readyz"])
+      expect(await (await get(path)).json()).toEqual({ live: true, ready: false });
     await expect(serveHealth(member, { port, host: "127.0.0.1" })).rejects.toMatchObject({ code: "EADDRINUSE" });
     await expect(serveHealth(member, { port: NaN })).rejects.toMatchObject({ option: "port" });
     await open();

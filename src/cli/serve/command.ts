@@ -1,7 +1,6 @@
 /** `fractal-tree serve`: a root that hosts all services, with no code of the user's. */
 import { resolveLogger } from "../../base/logging/resolve-logger.js";
 import {
-  healthHandler,
   InvalidOptionError,
   InvalidPathError,
   type Log,
@@ -9,6 +8,7 @@ import {
   memoryTransport,
   type Transport,
 } from "../../index.js";
+import { healthHandlerOf } from "../../tree/node/health.js";
 import { textOf, toError } from "../../base/mishaps.js";
 import { connectNats, jetStreamLog } from "../../nats.js";
 import { prometheusMetrics } from "../../prometheus.js";
@@ -156,7 +156,7 @@ async function run(
   await using log = closing(openLog(config.log, transport, onError));
   const root = new Root(config, { path, transport, log, logger, telemetry }, (node) => void dashboard.show(node));
   await using http = await openPort(config.http, {
-    health: healthHandler(root),
+    health: healthHandlerOf(() => root.publicHealth),
     metrics: telemetry.handler,
     dashboard,
   });

@@ -77,6 +77,12 @@ export class Root {
     return { live: true, ready: why === "", why, role: "standby" };
   }
 
+  /** For the health endpoints, which must not show the text of an error. */
+  get publicHealth(): Pick<Root["health"], "live" | "ready" | "role"> {
+    const { live, ready, role } = this.health;
+    return { live, ready, role };
+  }
+
   /** Until the signal aborts. @throws NodeNotStartedError when the log cannot be used */
   run(signal: AbortSignal, orchestration: WorkflowsOptions): Promise<void> {
     this.#orchestration = orchestration;
