@@ -213,6 +213,15 @@ test("migrate prepares all tables for a role that may not create any", async () 
   );
 });
 
+test("task retry --all exits with 1 if a task cannot be read", async () => {
+  await using app = await start({ name: "junk", schema: "junk" });
+  await sql("insert into junk.task_inbox (id, task, format) values ('junk', '', 1)");
+  await expect.poll(() => app.tasks.list({ state: "dead" })).toHaveLength(1);
+  expect(await cli("task retry --all --schema junk")).toMatch(
+    /^exit 1\n0 tasks queued again; 1 skipped: .*cannot be read/,
+  );
+});
+
 test("doctor fails for a read-only database", async () => {
   await sql("create role reader login; alter role reader set default_transaction_read_only = on");
   expect(await cli(`doctor --storage ${urlOf("reader")}`)).toMatch(/^exit 1.*FAIL +postgres.*read_only off/s);

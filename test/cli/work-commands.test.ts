@@ -15,7 +15,7 @@ let server: NatsServer;
 let transport: Transport;
 let shop: Node;
 let flows: Workflows;
-const broken = new Set(["mail", "flaky", "refund"]);
+const broken = new Set(["mail", "flaky", "refund", "stuck"]);
 
 function unlessBroken(name: string): void {
   if (broken.has(name)) throw new HandlerError("DOWN", { message: `${name} is down`, retryable: false });
@@ -27,7 +27,12 @@ beforeAll(async () => {
   shop = createNode({ path: "shop", transport, ...hosting(memoryLog()) });
   await shop.start();
   await tasks(shop).work({ mail: () => unlessBroken("mail"), report: () => "done" });
-  const executors = { pay: () => "paid", flaky: () => unlessBroken("flaky"), refund: () => unlessBroken("refund") };
+  const executors = {
+    pay: () => "paid",
+    stuck: () => unlessBroken("stuck"),
+    flaky: () => unlessBroken("flaky"),
+    refund: () => unlessBroken("refund"),
+  };
   flows = workflows(shop, { executors });
 });
 afterAll(async () => {
@@ -114,6 +119,19 @@ test("task and run take explain as a subcommand, and run pauses and resumes", as
   expect(await cli("run explain us")).toMatch(/is paused.*audit/s);
   await cli("run resume us");
   expect(await statusOf("us")).toBe("running");
+});
+
+test("run --all exits with 1 if a run could not be changed", async () => {
+  const steps = [
+    { id: "pay", undo: "stuck" },
+    { id: "stuck", dependencies: ["pay"] },
+  ];
+  await flows.run({ name: "undone", steps }, { id: "undone-1" }).catch(() => {});
+  await expect.poll(async () => (await flows.get("undone-1")).undo).toBe("failed");
+  const env = { NATS_URL: server.url, FRACTAL_TREE_NAME: "shop" };
+  const { stdout } = await runCli(["run", "retry", "--all", "--name", "undone", "--json"], { env, code: 1 });
+  expect(JSON.parse(stdout)).toMatchObject({ count: 0, failed: 1 });
+  await flows.delete("undone-1");
 });
 
 test("run retries a failed undo", async () => {

@@ -18,7 +18,7 @@ import {
   verbOf,
 } from "./subcommands.js";
 import { printable, printLines, toJson } from "./text.js";
-import { printHelp, visit, type Visit } from "./visit.js";
+import { printHelp, visit, type Visit, visitInBulk } from "./visit.js";
 
 const USAGE =
   "usage: fractal-tree actor kinds | list KIND | explain KIND ID | history KIND ID | send KIND ID TYPE [INPUT] | resume KIND ID|--all | delete KIND ID|--all | migrate KIND | dead-letters KIND";
@@ -124,22 +124,19 @@ function filterOf({ state, status, index, "updated-since": updatedSince, "update
 }
 
 /** Resolves with the exit code, which is 1 if any actor has failed. @throws UsageError */
-async function actOnMany(verb: keyof typeof VERBS, kind: string, flags: Flags): Promise<number> {
+function actOnMany(verb: keyof typeof VERBS, kind: string, flags: Flags): Promise<number> {
   const { reason, discard } = flags;
   const common = { kind, reason, perSecondMax: wholeNumber("per-second-max", flags["per-second-max"], USAGE) };
   const filtered = { ...common, ...filterOf(flags) };
-  let failed = 0;
-  const code = await visit({ flags, usage: USAGE }, async (here) => {
+  return visitInBulk({ flags, usage: USAGE }, async (here) => {
     let done: Done<"actor.migrateAll">;
     if (verb === "resume") done = await printAction(here, flags, "actor.resumeMany", { ...filtered, discard });
     else if (verb === "delete") done = await printAction(here, flags, "actor.deleteMany", filtered);
     else done = await printAction(here, flags, "actor.migrateAll", common);
-    ({ failed } = done);
-    if (flags.json === true) return;
-    for (const failure of done.failures)
+    for (const failure of flags.json === true ? [] : done.failures)
       console.error(printable(`fractal-tree: ${failure.id}: ${withCommands(failure.reason)}`));
+    return done.failed === 0 && !done.hasMore;
   });
-  return code === 0 && failed > 0 ? 1 : code;
 }
 
 function printActors(here: Visit, output: ListOutput, filter: ReadingParams<"actors">): Promise<void> {

@@ -4,7 +4,7 @@ import { FLAG, parseArguments, TEXT } from "../usage.js";
 import { RUN_COLUMNS } from "./columns.js";
 import { read } from "./list-page.js";
 import { listOutputOf, printAction, printExplanation, printList, VERB_OPTIONS, verbOf } from "./subcommands.js";
-import { printHelp, visit } from "./visit.js";
+import { printHelp, visit, visitInBulk } from "./visit.js";
 
 const USAGE =
   "usage: fractal-tree run list | explain ID | signal ID NAME [INPUT] | retry ID|--all | cancel ID|--all | pause ID | resume ID | retry-undo ID";
@@ -23,7 +23,7 @@ const HELP = `Lists and controls workflow runs.
   --name WORKFLOW      filter: runs of this workflow
   --tag TAG            filter: runs with this tag
   --waits-for WHAT     filter: such as signal:approved, sleep or retryUndo
-  --all                acts on the runs that match the filter, within the limits below
+  --all                acts on the runs that match the filter
   --step ID            acts on this step of one run; retry and cancel also affect the steps that depend on it
   --force              retries one run although its actor no longer waits for it
   --keep-keys          retries with the old idempotency key of each step whose effect may stand; explain names them
@@ -34,8 +34,7 @@ To retry a child run, retry its parent: alone, an ended child needs --force, unl
 failed or completed. retry --all skips child runs, and runs that their actor no longer waits for. A forced run is not
 cancelled with its owner. retry-undo keeps the idempotency key of the failed undo step.
 
-With --all, one command changes at most 10,000 runs, and stops before --timeout-ms expires. In scripts, check failed and
-hasMore in the JSON output, because the exit code is 0 even if some runs could not be changed or more remain.`;
+--all exits with 1 if a run could not be changed. It times out only if it makes no progress for --timeout-ms.`;
 const FILTER_OPTIONS = { status: TEXT, name: TEXT, tag: TEXT, "waits-for": TEXT } as const;
 const OPTIONS = { ...VERB_OPTIONS, ...FILTER_OPTIONS, step: TEXT, all: FLAG, force: FLAG, "keep-keys": FLAG } as const;
 const FILTER = Object.keys(FILTER_OPTIONS);
@@ -59,6 +58,13 @@ export async function run(args: readonly string[]): Promise<number> {
   const filter = { status: flags.status, name: flags.name, tag: flags.tag, waitsFor: flags["waits-for"] };
   const output = listOutputOf(flags, USAGE);
   const value = await readJsonInput(input, USAGE);
+  if (all === true)
+    return visitInBulk({ flags, usage: USAGE }, async (here) => {
+      const { failed, hasMore } = await (verb === "retry"
+        ? printAction(here, flags, "run.retryMany", { ...filter, reason, keepKeys })
+        : printAction(here, flags, "run.cancelMany", { ...filter, reason }));
+      return failed === 0 && !hasMore;
+    });
   return visit({ flags, usage: USAGE }, (here) => {
     if (verb === "list") return printList(output, RUN_COLUMNS, (range) => read(here, "runs", { ...filter, ...range }));
     if (verb === "signal") return printAction(here, flags, "run.signal", { id, name, value, step, reason });
@@ -66,10 +72,7 @@ export async function run(args: readonly string[]): Promise<number> {
     if (verb === "pause") return printAction(here, flags, "run.hold", { id, step, reason });
     if (verb === "resume") return printAction(here, flags, "run.release", { id, step, reason });
     if (verb === "retry-undo") return printAction(here, flags, "run.retryUndo", { id, reason });
-    if (verb === "retry" && all === true)
-      return printAction(here, flags, "run.retryMany", { ...filter, reason, keepKeys });
     if (verb === "retry") return printAction(here, flags, "run.retry", { id, step, reason, force, keepKeys });
-    if (all === true) return printAction(here, flags, "run.cancelMany", { ...filter, reason });
     return printAction(here, flags, "run.cancel", { id, step, reason });
   });
 }

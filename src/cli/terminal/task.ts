@@ -3,7 +3,7 @@ import { FLAG, parseArguments, TEXT } from "../usage.js";
 import { PAUSED_COLUMNS, TASK_COLUMNS } from "./columns.js";
 import { read } from "./list-page.js";
 import { listOutputOf, printAction, printExplanation, printList, VERB_OPTIONS, verbOf } from "./subcommands.js";
-import { printHelp, visit } from "./visit.js";
+import { printHelp, visit, visitInBulk } from "./visit.js";
 
 const USAGE =
   "usage: fractal-tree task list | explain ID | run ID | retry ID|--all | cancel ID|--all | pause TYPE | resume TYPE | paused";
@@ -24,7 +24,11 @@ const HELP = `Lists and controls tasks.
   --all                acts on the tasks that match the filter. retry skips some, such as replaced ones
   --force              retries one task although its actor or workflow step no longer waits for it
   --limit N            how many to list. Default: 50
-  --reason TEXT        recorded with the action`;
+  --reason TEXT        recorded with the action
+
+retry --all exits with 1 if the input of a task is too large or cannot be read.`;
+/** The other reasons for a skip mean that the task should not run again. */
+const FAILURES = ["TOO_LARGE", "UNREADABLE_TASK"];
 const OPTIONS = { ...VERB_OPTIONS, state: TEXT, type: TEXT, capability: TEXT, all: FLAG, force: FLAG } as const;
 const FILTER = ["state", "type", "capability"];
 const VERBS = {
@@ -46,6 +50,11 @@ export async function task(args: readonly string[]): Promise<number> {
   const { state, type, capability, reason } = flags;
   const filter = { state, type, capability };
   const output = listOutputOf(flags, USAGE);
+  if (verb === "retry" && flags.all === true)
+    return visitInBulk({ flags, usage: USAGE }, async (here) => {
+      const { reasons = {} } = await printAction(here, flags, "task.retryMany", { ...filter, reason });
+      return !FAILURES.some((code) => code in reasons);
+    });
   return visit({ flags, usage: USAGE }, (here) => {
     if (verb === "list")
       return printList(output, TASK_COLUMNS, (range) => read(here, "tasks", { ...filter, ...range }));
@@ -54,7 +63,7 @@ export async function task(args: readonly string[]): Promise<number> {
     if (verb === "run") return printAction(here, flags, "task.run", { id, reason });
     if (verb === "pause" || verb === "resume")
       return printAction(here, flags, `task.${verb}Type`, { type: id, reason });
-    if (flags.all === true) return printAction(here, flags, `task.${verb}Many`, { ...filter, reason });
+    if (flags.all === true) return printAction(here, flags, "task.cancelMany", { ...filter, reason });
     if (verb === "retry") return printAction(here, flags, "task.retry", { id, reason, force: flags.force });
     return printAction(here, flags, "task.cancel", { id, reason });
   });

@@ -109,6 +109,13 @@ export async function visit(plan: Plan, act: (visit: Visit) => Promise<unknown>)
   }
 }
 
+/** As `visit`, for an action on many items. `act` resolves with whether it has changed all that it should. */
+export async function visitInBulk(plan: Plan, act: (visit: Visit) => Promise<boolean>): Promise<number> {
+  let isComplete = true;
+  const code = await visit(plan, async (here) => (isComplete = await act(here)));
+  return code === 0 && !isComplete ? 1 : code;
+}
+
 async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: (visit: Visit) => Promise<unknown>) {
   const timeoutMs = timeoutOf(flags, 10_000, usage);
   if (path !== undefined) assertPath("PATH", path);

@@ -85,43 +85,68 @@ async function checkFilter({ runs }: Source, status: string | undefined, allowed
   await (await runs()).list({ limit: 1 });
 }
 
-/** Reads on past the skipped runs, which would otherwise hide the same older ones from every repetition. */
-async function listTargets(flows: Workflows, query: RunQuery, { skips }: BulkChange, hasTime: () => boolean) {
+/** The ids of the runs that a bulk action has dealt with. */
+interface Handled {
+  readonly tried: Set<string>;
+  readonly skipped: Set<string>;
+}
+
+/** Reads on past the skipped and the tried runs, which would otherwise hide the same older ones from every repetition. */
+async function listTargets(
+  flows: Workflows,
+  query: RunQuery,
+  { skips }: BulkChange,
+  { tried, skipped }: Handled,
+  hasTime: () => boolean,
+): Promise<{ readonly ids: string[]; readonly isCut: boolean }> {
   const ids = new Set<string>();
-  let skipped = 0;
   for (let offset = 0; ; offset += RUNS_MAX) {
     const page = await flows.list({ ...query, offset, limit: RUNS_MAX });
     for (const run of page) {
-      if (skips?.(run) === true) skipped += 1;
+      if (tried.has(run.id)) continue;
+      if (skips?.(run) === true) skipped.add(run.id);
       else ids.add(run.id);
     }
     const isCut = page.length === RUNS_MAX;
-    if (!isCut || ids.size > 0 || !hasTime()) return { ids: [...ids], skipped, isCut };
+    if (!isCut || ids.size > 0 || !hasTime()) return { ids: [...ids], isCut };
   }
 }
 
-/** Lists the runs first, so that a run that fails again meanwhile is not changed twice. */
-async function changeAll({ endpoint: { clock }, runs, within }: Source, query: RunQuery, bulk: BulkChange) {
-  const untilMs = clock.now() + TIME_SHARE * within.timeoutMs;
+/**
+ * Changes each run once, also one that fails again meanwhile. For a caller that follows the progress, it goes on until no
+ * run remains. For any other, it stops after one page, or before the timeout.
+ */
+async function changeAll({ endpoint: { clock }, runs, within, onProgress }: Source, query: RunQuery, bulk: BulkChange) {
+  const isFollowed = onProgress !== undefined;
+  const untilMs = isFollowed ? Infinity : clock.now() + TIME_SHARE * within.timeoutMs;
   const flows = await runs();
   const hasTime = (): boolean => clock.now() < untilMs && !within.signal.aborted;
-  const { ids, isCut, ...listed } = await listTargets(flows, query, bulk, hasTime);
-  let { skipped } = listed;
+  const handled: Handled = { tried: new Set(), skipped: new Set() };
   const errors: string[] = [];
   let count = 0;
-  const work = async (): Promise<void> => {
+  let answered = 0;
+  const work = async (ids: string[]): Promise<void> => {
     while (ids.length > 0 && hasTime()) {
+      const id = ids.pop() as string;
+      handled.tried.add(id);
       try {
-        await bulk.change(flows, ids.pop() as string);
+        await bulk.change(flows, id);
         count += 1;
       } catch (error) {
-        if (isGivenUpError(error)) skipped += 1;
+        if (isGivenUpError(error)) handled.skipped.add(id);
         else if (codeOf(error) !== "WORKFLOW_NOT_FOUND") errors.push(textOf(error));
       }
+      answered += 1;
+      onProgress?.({ count: answered, total: handled.tried.size + ids.length });
     }
   };
-  await Promise.all(Array.from({ length: CONCURRENCY }, work));
-  const hasMore = isCut || ids.length > 0;
+  let hasMore: boolean;
+  do {
+    const { ids, isCut } = await listTargets(flows, query, bulk, handled, hasTime);
+    await Promise.all(Array.from({ length: CONCURRENCY }, () => work(ids)));
+    hasMore = isCut || ids.length > 0;
+  } while (hasMore && isFollowed && hasTime());
+  const skipped = handled.skipped.size;
   const effect = [
     `${counted(count, "run")} ${bulk.verb}`,
     skipped > 0 ? `${skipped} skipped: the actor no longer waits` : "",
