@@ -65,4 +65,4 @@ http.get<ById>("/accounts/:id", async ({ params }) => {
 });
 
 console.log(`listening on ${await http.listen({ host: "127.0.0.1", port: Number(PORT) })}`);
-stopOnSignals(app, { server: http.server, exitOnFailure: true });
+stopOnSignals(app, { server: http.server });

@@ -101,7 +101,7 @@ const board = dashboard(app.node, { allowActions: true, payloads: true });
 http.all("/ops", board.fastify);
 
 const url = await http.listen({ host: "127.0.0.1", port: Number(PORT) });
-stopOnSignals(app, { server: http.server, exitOnFailure: true });
+stopOnSignals(app, { server: http.server });
 console.log(`the shop listens on ${url}\ndashboard: ${board.link(`${url}/ops`)}`);
 await app.ended;
 await pool?.end();

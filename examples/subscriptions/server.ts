@@ -91,6 +91,6 @@ http.setErrorHandler((error, _, reply) => {
 });
 
 console.log(`listening on ${await http.listen({ host: "127.0.0.1", port: Number(PORT) })}`);
-stopOnSignals(app, { server: http.server, exitOnFailure: true });
+stopOnSignals(app, { server: http.server });
 await app.ended;
 await pool.end();

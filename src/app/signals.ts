@@ -2,6 +2,7 @@ import { InvalidOptionError } from "../base/errors.js";
 import type { Node } from "../tree/node/node.js";
 import {
   BEFORE_TIMEOUT_MS,
+  listenForSignals,
   stopOnSignals as stopNodeOnSignals,
   type StopOnSignalsOptions,
 } from "../tree/node/signals.js";
@@ -9,13 +10,17 @@ import { record } from "../base/option-checks.js";
 import type { App } from "./api.js";
 
 export interface AppStopOnSignalsOptions extends StopOnSignalsOptions {
-  /** Exits the process with code 1 if the application fails, so that your platform restarts it. @default false */
+  /**
+   * If the application fails, `true` exits the process at once, and `false` leaves the process and its exit code alone.
+   * @default exits with code 1 within five seconds
+   */
   readonly exitOnFailure?: boolean;
 }
 
 /**
  * Stops the application at SIGTERM or SIGINT. First `server` closes and `before` runs, for at most `beforeTimeoutMs`
- * (10 seconds by default). Returns a function that undoes this call.
+ * (10 seconds by default). If the application fails, the process gets five seconds to clean up and exits with code 1, so
+ * that your platform restarts it. Returns a function that undoes this call.
  *
  * @throws InvalidOptionError
  */
@@ -23,10 +28,11 @@ export function stopOnSignals(
   app: App | Pick<Node, "stop" | "ended">,
   options: AppStopOnSignalsOptions = {},
 ): () => void {
-  const { exitOnFailure = false, ...rest } = record("options", options);
+  const { exitOnFailure, ...rest } = record("options", options);
   const { beforeTimeoutMs = BEFORE_TIMEOUT_MS } = rest;
+  if (exitOnFailure === undefined) return stopNodeOnSignals(app, { ...rest, beforeTimeoutMs });
   if (typeof exitOnFailure !== "boolean") throw new InvalidOptionError("exitOnFailure", exitOnFailure, "a boolean");
-  const stopListening = stopNodeOnSignals(app, { ...rest, beforeTimeoutMs });
+  const stopListening = listenForSignals(app, { ...rest, beforeTimeoutMs });
   let isUndone = false;
   const finish = (reason: string): void => {
     if (isUndone) return;

@@ -7,7 +7,7 @@ import { APP } from "./replica.module.js";
 async function bootstrap() {
   const nest = await NestFactory.create(AppModule);
   const app = nest.get<App>(APP);
-  stopOnSignals(app, { server: nest.getHttpServer(), exitOnFailure: true });
+  stopOnSignals(app, { server: nest.getHttpServer() });
   await nest.listen(process.env.PORT ?? 3000);
   await app.ended;
   await nest.close();

@@ -2,12 +2,13 @@
 import { constants } from "node:os";
 import { type WaitOptions, withDeadline } from "../../base/async/deadline.js";
 import { InvalidOptionError } from "../../base/errors.js";
-import { surface } from "../../base/mishaps.js";
+import { propertyOf, surface } from "../../base/mishaps.js";
 import { callable, delay, known, list, record, withMethods } from "../../base/option-checks.js";
 import { ignoreRepeats, onceSignal } from "../../base/repeated-signals.js";
 import { SharedListeners } from "../../base/shared-listeners.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { coreOf } from "./core/endpoint-core.js";
+import { exitAfterFailure } from "./failure-exit.js";
 import { tolerateInterruptedWaits } from "./interrupted-waits.js";
 import type { Node, StopOptions } from "./node.js";
 import { type HttpServer, ServerCloser } from "./server-closer.js";
@@ -54,6 +55,10 @@ const OPTIONS = ["signals", "server", "before", "beforeTimeoutMs", "timeoutMs", 
  * one ends the process at once. If the stop rejects a wait such as `node.until`, and nothing catches that error,
  * the process exits normally within a second after the stop.
  *
+ * If the node fails for good, the exit code becomes 1, or 75 if a dependency or the transport is gone. A process that still
+ * runs five seconds later then exits, unless this function watches another running node. To handle the failure yourself,
+ * call the returned function.
+ *
  * A signal that arrives while `server` answers its last requests after a handover also runs `before`. If the process
  * still runs five seconds after both have finished, the signal ends it.
  *
@@ -66,6 +71,24 @@ const OPTIONS = ["signals", "server", "before", "beforeTimeoutMs", "timeoutMs", 
 export function stopOnSignals(
   node: Pick<Node, "stop"> & { readonly ended: Promise<string> },
   options: StopOnSignalsOptions = {},
+): () => void {
+  const stopListening = listenForSignals(node, options);
+  const stopWatching = exitAfterFailure(nameOf(node), node.ended);
+  return () => {
+    stopListening();
+    stopWatching();
+  };
+}
+
+/** What a node or an application has in common with its successor in this process. */
+function nameOf(target: object): string {
+  return String(propertyOf(target, "name") ?? propertyOf(target, "path"));
+}
+
+/** As `stopOnSignals`, but leaves the process alone after a failure. */
+export function listenForSignals(
+  node: Pick<Node, "stop"> & { readonly ended: Promise<string> },
+  options: StopOnSignalsOptions,
 ): () => void {
   withMethods("node", node, ["stop"]);
   const { signals, closer, before, beforeTimeoutMs, stop } = resolve(node, options);
