@@ -47,7 +47,7 @@ it.each([
   expect(heard).toEqual([bid(), bid(), bid()]);
 });
 
-it("gives each watch of a room its own meta", async () => {
+it("gives each reader of a room its own meta", async () => {
   await using app = await testApp({ name: "auction" });
   const members = app.live.of(member);
   await enter(members, "ada", { address: "ada@example.com" });
@@ -56,5 +56,6 @@ it("gives each watch of a room its own meta", async () => {
     return undefined;
   };
   Object.assign((await firstChange())?.joined[0]?.meta ?? {}, { address: "hidden" });
+  Object.assign((await members.room("lobby").members())[0]?.meta ?? {}, { address: "hidden" });
   expect((await firstChange())?.members).toEqual([{ id: "ada", meta: { address: "ada@example.com" } }]);
 });
