@@ -16,7 +16,7 @@ const till: NodeFactory = ({ path, transport, clock }) => {
 
 async function shop(where: "thread" | "network", options = {}, network = {}) {
   const { world, add, logged } = stage(network);
-  const children = IDS.map((id) => (where === "thread" ? { id, start: till } : { id, remote: true }));
+  const children = IDS.map((id) => (where === "thread" ? { id, start: till } : { id, remote: true as const }));
   const root = add("shop", { children, ...options });
   if (where === "network")
     for (const id of IDS) world.process(id, (here) => till({ path: `shop.${id}`, ...here } as never) as Node);
@@ -48,7 +48,7 @@ describe.each(["thread", "network"] as const)("with children in the %s", (where)
   describe.each(SOURCES)("and a %s document", (_, documentOf) => {
     it.each(WAYS)("a %s follows it, also when frames are lost and reordered", async (__, ask) => {
       const { world, root, settled } = await shop(where);
-      world.network.setFaults({ minDelayMs: 1, maxDelayMs: 40, dropRate: 0.1 });
+      world.network.setFaults({ minDelayMs: 1, maxDelayMs: 40, drop: 0.1, reorder: true });
       for (let price = 1; price <= 10; price++) {
         root.synchronize(documentOf(price));
         if (price % 2 === 0) await world.run(2);

@@ -7,26 +7,35 @@
 import type { CallContent } from "../../calls/call-entry.js";
 import { isLibraryCall } from "../../protocol/direct.js";
 import type { NodeCore } from "../core/core.js";
-import type { ChildLink } from "./child-link.js";
 
-/** The part of `ChildDocuments` that knows what each child has. */
-export interface DocumentOrder {
-  readonly version: number;
-  orderCall(link: ChildLink): number;
-  orderCallToPool(link: ChildLink): number;
-  orderBroadcast(links: readonly ChildLink[]): number | null;
+/** The part of a `ChildLink` that decides the way of a call. */
+interface OrderedLink {
+  readonly id: string;
+  readonly pool: object | null;
 }
 
-export interface OrderingParent {
+/** The part of `ChildDocuments` that knows what each child has. */
+export interface DocumentOrder<Link> {
+  readonly version: number;
+  orderCall(link: Link): number;
+  orderCallToPool(link: Link): number;
+  orderBroadcast(links: readonly Link[]): number | null;
+}
+
+export interface OrderingParent<Link> {
   readonly core: NodeCore;
   /** Null before the node's first document. */
-  readonly documents: DocumentOrder | null;
+  readonly documents: DocumentOrder<Link> | null;
 }
 
 /** A call that asks for the latest version itself waits for it in any case. */
 export type OrderedCall = Pick<CallContent, "name" | "minSyncVersion">;
 
-export function orderCall(parent: OrderingParent, link: ChildLink, { name, minSyncVersion }: OrderedCall): number {
+export function orderCall<Link extends OrderedLink>(
+  parent: OrderingParent<Link>,
+  link: Link,
+  { name, minSyncVersion }: OrderedCall,
+): number {
   const { machine } = parent.core;
   if ((parent.documents === null && machine?.hasDocument !== true) || isLibraryCall(name)) return 0;
   machine?.updateDocuments([link]);
@@ -36,9 +45,9 @@ export function orderCall(parent: OrderingParent, link: ChildLink, { name, minSy
 }
 
 /** Returns null if each child needs a call of its own. */
-export function orderBroadcast(
-  parent: OrderingParent,
-  links: readonly ChildLink[],
+export function orderBroadcast<Link extends OrderedLink>(
+  parent: OrderingParent<Link>,
+  links: readonly Link[],
   { name, minSyncVersion }: OrderedCall,
 ): number | null {
   if (isLibraryCall(name)) return 0;
