@@ -24,7 +24,7 @@ const urlOf = (user: string): string => `postgresql://${user}@localhost/postgres
 async function start(schema: string, options: Partial<AppOptions> = {}): Promise<App> {
   const { logger } = recorder();
   const app = await startApp({ name: "shop", storage: server.connectionString, schema, logger, ...options });
-  onTestFinished(async () => void (await app.stop()));
+  onTestFinished(() => app.stop());
   return app;
 }
 

@@ -140,12 +140,13 @@ async function changeAll({ endpoint: { clock }, runs, within, onProgress }: Sour
       onProgress?.({ count: answered, total: handled.tried.size + ids.length });
     }
   };
-  let hasMore: boolean;
-  do {
+  const changePage = async (): Promise<boolean> => {
     const { ids, isCut } = await listTargets(flows, query, bulk, handled, hasTime);
     await Promise.all(Array.from({ length: CONCURRENCY }, () => work(ids)));
-    hasMore = isCut || ids.length > 0;
-  } while (hasMore && isFollowed && hasTime());
+    return isCut || ids.length > 0;
+  };
+  let hasMore = await changePage();
+  if (isFollowed) while (hasMore && hasTime()) hasMore = await changePage();
   const skipped = handled.skipped.size;
   const effect = [
     `${counted(count, "run")} ${bulk.verb}`,
