@@ -30,6 +30,8 @@ const OPTIONAL: Readonly<Record<string, readonly unknown[]>> = {
   "7.4": NO_ORIGIN,
   "7.6": [false, 0],
   "8.0": [...NO_DETAILS, false],
+  "8.1": [false],
+  "8.4": [false],
   "9.0": [false, false, false, ""],
   "10.0": [false, false],
   "10.1": [new Uint8Array()],
