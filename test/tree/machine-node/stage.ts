@@ -12,7 +12,13 @@ export function stage(network = {}) {
   const add = (path: string, options: Options = {}): Node =>
     world.process(path, (here) => createNode({ path, ...here, logger, ...options }));
   const logged = (event: string) => lines.filter((line) => line["event"] === event);
-  return { world, add, logged, logger };
+  /** Lets five seconds pass, in which the promise must settle. */
+  const settled = async <Value>(promise: Promise<Value>): Promise<Value> => {
+    promise.catch(() => {});
+    await world.run(5_000);
+    return promise;
+  };
+  return { world, add, logged, logger, settled };
 }
 
 /** A machine that keeps the events that it gets, and crashes at one of the type `poison`. */

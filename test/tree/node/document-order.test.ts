@@ -14,19 +14,14 @@ const till: NodeFactory = ({ path, transport, clock }) => {
   return node;
 };
 
-async function shop(where: "thread" | "network", options = {}, network = {}) {
-  const { world, add, logged } = stage(network);
+async function shop(where: "thread" | "network", options = {}) {
+  const { world, add, settled } = stage();
   const children = IDS.map((id) => (where === "thread" ? { id, start: till } : { id, remote: true as const }));
   const root = add("shop", { children, ...options });
   if (where === "network")
     for (const id of IDS) world.process(id, (here) => till({ path: `shop.${id}`, ...here } as never) as Node);
   await world.run(3_000);
-  const settled = async <Value>(promise: Promise<Value>): Promise<Value> => {
-    promise.catch(() => {});
-    await world.run(5_000);
-    return promise;
-  };
-  return { world, root, settled, logged };
+  return { world, root, settled };
 }
 
 const valuesOf = async (root: Node, targets: "*" | string[]): Promise<unknown[]> =>
