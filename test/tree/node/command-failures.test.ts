@@ -40,7 +40,11 @@ describe("handlers that throw", () => {
     ["undefined", undefined, "undefined"],
     ["null", null, "null"],
     ["an object without a prototype", Object.create(null), "an object"],
-    ["an object that throws when it is printed", { toString: () => expect.fail("printed") }, "an object with the field toString"],
+    [
+      "an object that throws when it is printed",
+      { toString: () => expect.fail("printed") },
+      "an object with the field toString",
+    ],
     [
       "an error whose code throws",
       Object.defineProperty(new Error("odd"), "code", { get: () => expect.fail("read") }),

@@ -33,7 +33,10 @@ it.each<[unknown, string, unknown]>([
 
 it("takes a thrown string for a message, and a cause that is a string for data", () => {
   expect(toStoredError("declined")).toEqual({ message: "declined" });
-  expect(toStoredError(new Error("declined", { cause: "XX00" })).cause).toEqual({ message: "a string", details: "XX00" });
+  expect(toStoredError(new Error("declined", { cause: "XX00" })).cause).toEqual({
+    message: "a string",
+    details: "XX00",
+  });
 });
 
 it("gives the log the data of an error and of its cause, but not the fields of a record with a message", () => {
