@@ -10,11 +10,6 @@ const FIELD_LENGTH_MAX = 200;
 /** These names are too common to count as secrets everywhere, but in a rejected request they usually hold one. */
 const SHORT_SECRET_NAME = /^(?:auth|key|pass|pin|pwd)$/i;
 
-/** The message of an error or record, or else the record's shape. */
-export function crashText(thrown: unknown): string {
-  return textOf(thrown);
-}
-
 /** The message of an error, or what a record says and its fields. It is only for the log of the machine's owner. */
 export function crashTextForLog(thrown: unknown): string {
   const said = isThrownData(thrown) ? printedDataOf(thrown) : textOf(thrown);

@@ -24,7 +24,7 @@ export async function validate(
 
 /** Returns the issues without the values that schema libraries quote in them. */
 export function describeIssues(issues: readonly StandardSchemaV1.Issue[]): string {
-  return issues.map((issue) => `${pathOf(issue)}${withoutValue(String(issue.message))}`).join("; ");
+  return issues.map((issue) => `${pathOf(issue)}${withoutValue(issue.message)}`).join("; ");
 }
 
 /** Returns the issues as the schema words them, for the log of the value's owner. */
