@@ -10,6 +10,7 @@ import { InvalidOptionError, type MachineErrorCode, PayloadTooLargeError } from 
 import { LinkedMap } from "../../../../base/linked-map.js";
 import { isThrownData, textOf } from "../../../../base/mishaps.js";
 import { delayOrNone, list, record } from "../../../../base/option-checks.js";
+import { redactSecrets } from "../../../../base/secrets.js";
 import { EARLIER_STEPS_MAX } from "../../../crash/crash-report.js";
 import { sendableText } from "../../../protocol/fields.js";
 import { copyIfSmall } from "../../../protocol/payload-copy.js";
@@ -84,7 +85,7 @@ export function machineFailure(code: MachineErrorCode, problem: string): Handler
 
 /** The failure of a call whose event has crashed the machine. The data of a thrown object reaches the caller in `details`. */
 export function crashFailure(eventType: string, thrown: unknown): HandlerError {
-  const problem = `it crashed on the event ${eventType}: ${textOf(thrown)}`;
+  const problem = `it crashed on the event ${eventType}: ${redactSecrets(textOf(thrown))}`;
   if (!isThrownData(thrown)) return machineFailure("MACHINE_CRASHED", problem);
   const details = { problem: sendableText(problem), thrown: toStoredError(thrown).details };
   return new HandlerError("MACHINE_CRASHED", { message: problem, details });
