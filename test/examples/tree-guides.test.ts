@@ -38,12 +38,12 @@ test("a confined plug-in gets the rejection that the guide prints", async () => 
   expect(stdout).toBe(blocksOf("guides/confine.md").find(({ language }) => language === "text")?.code);
 });
 
-test("the guide's schema stops the events that a confined child forges, and not those of the node", async () => {
+test("a confined child forges no events of the node, with or without the guide's schema", async () => {
   const cwd = filesOf("guides/confine.md");
   copyFileSync(join(import.meta.dirname, "forging-child.mjs"), join(cwd, "main.mjs"));
   const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", "main.mjs"], { cwd });
   expect(JSON.parse(stdout)).toEqual({
-    withoutSchema: ["node.child acme", "node.child forged", "node.document forged", "usage 3"],
+    withoutSchema: ["node.child acme", "usage 3"],
     withSchema: ["node.child acme", "usage 3"],
   });
 });
