@@ -3,21 +3,27 @@ import type { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { setImmediate as nextIteration } from "node:timers/promises";
 
-/** In characters. The rest of a longer line is dropped. */
-const LINE_LENGTH_MAX = 2 ** 20;
+/** In characters, without the line's end. */
+export const LINE_LENGTH_MAX = 2 ** 26;
+/** A longer line counts as a progress bar if it has a `\r` within this many characters before the limit. */
+const UPDATE_LENGTH_MAX = 2 ** 20;
 /** More than a pipe and a stream's buffer hold. */
 const REMAINDER_BYTES = 2 ** 20;
 
 export class LineReader {
   readonly #source: Readable;
-  readonly #onLine: (line: string) => void;
+  /** Undefined while the output is dropped. */
+  #onLine: ((line: string) => void) | undefined;
+  readonly #onTooLong: () => void;
   readonly #decoder = new StringDecoder();
   #partial = "";
   #receivedBytes = 0;
 
-  constructor(source: Readable, onLine: (line: string) => void) {
+  /** Without `onLine`, and after `onTooLong`, the output is read and dropped. */
+  constructor(source: Readable, onLine: ((line: string) => void) | undefined, onTooLong: () => void) {
     this.#source = source;
     this.#onLine = onLine;
+    this.#onTooLong = onTooLong;
     source.on("data", (chunk: Buffer) => this.#receive(chunk));
   }
 
@@ -39,6 +45,7 @@ export class LineReader {
 
   #receive(chunk: Buffer): void {
     this.#receivedBytes += chunk.length;
+    if (this.#onLine === undefined) return;
     const parts = this.#decoder.write(chunk).split("\n");
     const rest = parts.pop() as string;
     for (const part of parts) {
@@ -49,12 +56,29 @@ export class LineReader {
   }
 
   #hold(text: string): void {
-    this.#partial += text.slice(0, LINE_LENGTH_MAX - this.#partial.length);
+    if (this.#onLine === undefined || text === "") return;
+    this.#partial += text;
+    const length = this.#partial.length - (text.endsWith("\r") ? 1 : 0);
+    if (length > LINE_LENGTH_MAX) this.#splitOrFail();
+  }
+
+  /** A progress bar may go on for days without a newline, and must not fail its program. */
+  #splitOrFail(): void {
+    const held = this.#partial;
+    const end = held.lastIndexOf("\r", LINE_LENGTH_MAX);
+    if (end >= LINE_LENGTH_MAX - UPDATE_LENGTH_MAX) {
+      this.#partial = held.slice(end + 1);
+      this.#onLine?.(held.slice(0, end));
+      return;
+    }
+    this.#partial = "";
+    this.#onLine = undefined;
+    this.#onTooLong();
   }
 
   #endLine(): void {
     const line = this.#partial.endsWith("\r") ? this.#partial.slice(0, -1) : this.#partial;
     this.#partial = "";
-    this.#onLine(line);
+    this.#onLine?.(line);
   }
 }

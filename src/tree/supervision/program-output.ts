@@ -2,22 +2,28 @@
 import type { Socket } from "node:net";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
+import type { EnvironmentSecrets } from "./environment-secrets.js";
 import { LineCopier } from "./line-copier.js";
 import type { StandardStream } from "./standard-streams.js";
 
 /** How much earlier output is kept, in characters. */
 const KEPT_LENGTH = 8_192;
+/** How much more is kept, so that a secret is recognized by a beginning that lies before the last lines. */
+const CONTEXT_LENGTH = 8_192;
 const LAST_LINES = 10;
 
 export class ProgramOutput {
   readonly #closed: Promise<void>;
   readonly #copier: LineCopier;
   readonly #source: Socket;
+  readonly #secrets: EnvironmentSecrets;
   #text = "";
+  #isCut = false;
   #awaited: { readonly pattern: RegExp; readonly resolve: () => void } | null = null;
 
-  constructor(source: Socket, target: StandardStream) {
+  constructor(source: Socket, target: StandardStream, secrets: EnvironmentSecrets) {
     this.#source = source;
+    this.#secrets = secrets;
     this.#closed = new Promise((resolve) => source.once("close", () => resolve()));
     const decoder = new StringDecoder();
     source.on("error", () => {});
@@ -40,9 +46,12 @@ export class ProgramOutput {
     });
   }
 
-  /** The last lines, without colours. */
+  /** The last lines, without colours and secrets. */
   get lastLines(): string {
-    return linesOf(this.#text.slice(-KEPT_LENGTH).trimEnd()).slice(-LAST_LINES).join("\n");
+    // Text that was cut may begin with the end of a secret, which cannot be recognized.
+    const from = this.#isCut ? this.#secrets.lengthMax : 0;
+    const masked = this.#secrets.mask(stripVTControlCharacters(this.#text), from);
+    return linesOf(masked.slice(-KEPT_LENGTH).trimEnd()).slice(-LAST_LINES).join("\n");
   }
 
   /** A daemon that has left the program's group may hold the stream open, and must not keep this process alive. */
@@ -51,13 +60,24 @@ export class ProgramOutput {
   }
 
   #note(text: string): void {
-    this.#text = this.#text.slice(-KEPT_LENGTH) + text;
+    this.#keep(text);
     if (this.#awaited === null) return;
     const { pattern, resolve } = this.#awaited;
+    const recent = this.#text.slice(-KEPT_LENGTH - text.length);
     // Unlike `test`, `search` keeps no position in a global pattern.
-    if (![this.#text, ...linesOf(this.#text)].some((part) => part.search(pattern) >= 0)) return;
+    if (![recent, ...linesOf(recent)].some((part) => part.search(pattern) >= 0)) return;
     this.#awaited = null;
     resolve();
+  }
+
+  /** A cut copies the text, so it waits until twice as much is there. */
+  #keep(text: string): void {
+    const length = KEPT_LENGTH + CONTEXT_LENGTH + this.#secrets.lengthMax;
+    if (this.#text.length > 2 * length) {
+      this.#text = this.#text.slice(-length);
+      this.#isCut = true;
+    }
+    this.#text += text;
   }
 }
 

@@ -4,6 +4,7 @@ import { closeSync, createReadStream, openSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
+import { EnvironmentSecrets } from "../../../src/tree/supervision/environment-secrets.js";
 import { ProgramOutput } from "../../../src/tree/supervision/program-output.js";
 import { contentOf, type ProgramSpec, runSupervisor, scratchFolder } from "./program-supervisor.js";
 
@@ -71,6 +72,10 @@ test("a program's output ends only when a slow destination has its last line", a
       setTimeout(done, 5);
     },
   });
-  await new ProgramOutput(spawn("seq", ["25000"]).stdout as never, slow as never).readToEnd();
+  await new ProgramOutput(
+    spawn("seq", ["25000"]).stdout as never,
+    slow as never,
+    new EnvironmentSecrets({}),
+  ).readToEnd();
   expect(copied.slice(-6)).toBe("25000\n");
 });

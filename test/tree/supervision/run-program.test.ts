@@ -243,9 +243,30 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     await expect(runProgram("cat", [], { input })).rejects.toThrow("a stream of strings or bytes");
   });
 
-  test("cuts a line that has no end", async () => {
-    const lines = await shell("head -c 200000000 /dev/zero; echo; echo next");
-    expect(lines.map(({ length }) => length)).toEqual([2 ** 20, 4]);
+  test("gives a long line whole, up to the limit", async () => {
+    const lines = await shell(`head -c ${2 ** 26} /dev/zero; printf '\\r\\nnext'`);
+    expect(lines.map(({ length }) => length)).toEqual([2 ** 26, 4]);
+  });
+
+  test.each([
+    ["one character too long", `head -c ${2 ** 26 + 1} /dev/zero; echo; echo next`],
+    ["endless", "cat /dev/zero"],
+    ["endless after a carriage return", String.raw`printf 'a\rb'; cat /dev/zero`],
+  ])("rejects at a line that is %s, and gives no part of it", async (_, script) => {
+    const lengths: number[] = [];
+    const run = runProgram("sh", ["-c", `echo first; ${script}`], { onLine: ({ length }) => lengths.push(length) });
+    await expect(run).rejects.toThrow("sh printed a line of more than 67108864 characters");
+    await expect(run).rejects.toMatchObject({ name: "RangeError", code: "ERR_CHILD_PROCESS_STDIO_MAXBUFFER" });
+    expect(lengths).toEqual([5]);
+  });
+
+  test("splits a progress bar that exceeds the limit between two updates, and loses none", async () => {
+    const lines = await shell(String.raw`yes 123456789 | head -c 70000000 | tr '\n' '\r'; echo`);
+    expect(lines.map(({ length }) => length)).toEqual([67_108_859, 2_891_139]);
+  });
+
+  test("drops a line of any length without onLine", async () => {
+    await expect(runProgram("head", ["-c", "200000000", "/dev/zero"])).resolves.toBeUndefined();
   });
 
   test("gives all lines of a failed program to a reader that stalls", async () => {
