@@ -1,5 +1,6 @@
 /** One `commandId` for several calls. */
 import { expect, it } from "vitest";
+import type { Node } from "../../../src/index.js";
 import { stage } from "../machine-node/stage.js";
 
 it.each(["shop", "shop.orders"])(
@@ -12,7 +13,8 @@ it.each(["shop", "shop.orders"])(
       ["shop", "shop.orders", "shop.stock", "shop.bank"].map((path) => [path, add(path, { commands })]),
     );
     await world.run(3_000);
-    const call = (path: string, name: string) => settled(nodes[from]!.call(path, name, null, { commandId: "o-1" }));
+    const call = (path: string, name: string) =>
+      settled((nodes[from] as Node).call(path, name, null, { commandId: "o-1" }));
     expect([await call("shop.stock", "reserve"), await call("shop.stock", "reserve")]).toEqual([1, 1]);
     await expect(call("shop.stock", "charge")).rejects.toThrow(/commandId must be .* reserve to shop\.stock/);
     await call("shop.bank", "charge");
