@@ -1,6 +1,5 @@
 /** Describes what has crashed a machine. Clients of web services often reject with a record, whose values no message may hold. */
 import { KEPT_TEXT } from "../../base/logging/kept-text.js";
-import type { Logger } from "../../base/logging/logger.js";
 import { isThrownData, printedDataOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { isSecretName, redactSecrets } from "../../base/secrets.js";
 import { isError } from "../protocol/stored-error.js";
@@ -17,9 +16,9 @@ export function crashTextForLog(thrown: unknown): string {
   return parts.length === 0 ? textOf(thrown) : parts.join(" ");
 }
 
-/** Logs a crash as `lead: what was thrown`. The text that the node keeps for the dashboard has no values. */
-export function logCrash(log: Logger, fields: object, lead: string, thrown: unknown): void {
-  log.error({ ...fields, [KEPT_TEXT]: `${lead}: ${textOf(thrown)}` }, `${lead}: ${crashTextForLog(thrown)}`);
+/** Returns a logger's arguments for `lead: what was thrown`. The text that the node keeps for the dashboard has no values. */
+export function crashLine(fields: object, lead: string, thrown: unknown): [fields: object, message: string] {
+  return [{ ...fields, [KEPT_TEXT]: `${lead}: ${textOf(thrown)}` }, `${lead}: ${crashTextForLog(thrown)}`];
 }
 
 /** Returns a record's scalar fields as JSON, or null. Nested ones are left out, because they often hold the failed request. */

@@ -20,11 +20,14 @@ function rowsOf(file: string): readonly (readonly string[])[] {
 
 /** Each call of a logger has its event as first field, or in `fields` that were made just before. */
 function loggedIn(source: string): readonly string[] {
-  return Array.from(source.matchAll(/\blog(?:ger)?\??\.(trace|debug|info|warn|error)\(\s*(fields)?/g), (call) => {
-    const from = call[2] === undefined ? call.index : source.lastIndexOf("const fields", call.index);
-    const event = /^[^{]*\{\s*event: ["`]([^"`]+)/.exec(source.slice(from))?.[1] ?? source.slice(from, from + 80);
-    return `${event.replace(/\$\{.*/, "*")} ${call[1]}`;
-  });
+  return Array.from(
+    source.matchAll(/\blog(?:ger)?\??\.(trace|debug|info|warn|error)\(\s*(?:\.\.\.\w+\()?(fields)?/g),
+    (call) => {
+      const from = call[2] === undefined ? call.index : source.lastIndexOf("const fields", call.index);
+      const event = /^[^{]*\{\s*event: ["`]([^"`]+)/.exec(source.slice(from))?.[1] ?? source.slice(from, from + 80);
+      return `${event.replace(/\$\{.*/, "*")} ${call[1]}`;
+    },
+  );
 }
 
 test("docs/reference/log-events.md has every event that is logged, with its levels, and no other", () => {

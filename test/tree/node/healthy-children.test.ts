@@ -39,7 +39,10 @@ describe("while a critical child is missing", () => {
     await world.until(() => shop.state === "DISCONNECTED");
     const refused = { status: "notStarted", error: { code: "NOT_READY" } };
     expect(await world.settle(shop.tryCommand("a", "hello"), 1)).toMatchObject(refused);
-    expect(await world.settle(shop.fanOut("*", "hello").outcomes, 1)).toMatchObject([refused]);
+    expect(await world.settle(shop.fanOut("*", "hello").outcomes, 1)).toMatchObject([
+      refused,
+      { target: "vital", status: "notStarted" },
+    ]);
     const later = shop.command("a", "hello", null, { idempotent: true });
     expect(await world.settle(later)).toBe("hello");
     expect(shop.state).toBe("CONNECTING");

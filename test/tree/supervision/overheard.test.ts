@@ -1,6 +1,6 @@
 /** A command to all that is not idempotent runs at its targets alone, whatever a supervisor takes for ended. */
 import { expect, test } from "vitest";
-import type { Commands, Node } from "../../../src/index.js";
+import type { CommandOutcome, Commands, Node } from "../../../src/index.js";
 import { World } from "../node/kit.js";
 import { family, hosted } from "./kit.js";
 
@@ -34,10 +34,13 @@ async function adopted(): Promise<Adopted> {
   return { world, ran, shop, a: first.incarnations };
 }
 
+const completedIn = (outcomes: readonly CommandOutcome[]): string[] =>
+  outcomes.flatMap(({ status, target }) => (status === "completed" ? [target] : [])).toSorted();
+
 async function targetsOf(world: World, shop: Node): Promise<readonly string[]> {
   const outcomes = await world.settle(shop.fanOut("*", "charge", []).outcomes);
   await world.run(1_000);
-  return outcomes.map(({ target }) => target).toSorted();
+  return completedIn(outcomes);
 }
 
 test("an adopted child that hears but is not heard, and was replaced", async () => {
@@ -58,7 +61,8 @@ test.each([true, false])(
     await world.settle(outcomes);
     a.process.continue({ messagesFirst: first });
     await world.run(500);
-    expect((await outcomes).map(({ target }) => target).toSorted()).toEqual(["b", "c"]);
+    expect(completedIn(await outcomes)).toEqual(["b", "c"]);
+    expect(await outcomes).toContainEqual(expect.objectContaining({ target: "a", status: "notStarted" }));
     expect(ran.toSorted()).toEqual(["b", "c"]);
   },
 );
