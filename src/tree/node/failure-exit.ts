@@ -12,11 +12,10 @@ interface Failure {
   readonly exitCode: number;
 }
 
-/** A fenced node has not failed: it was replaced, and a restart would end its successor. */
+/** A fenced node was replaced, and a restart would end its successor. An orphaned one has stopped as it was told to. */
 const EXIT_CODES: ReadonlyMap<string, number> = new Map<EndReason, number>([
   ["failed", 1],
   ["duplicatePath", 1],
-  ["orphaned", 1],
   ["dependencyDown", EXIT_DEPENDENCY_DOWN],
   ["transportClosed", EXIT_DEPENDENCY_DOWN],
 ]);
@@ -29,7 +28,7 @@ const failures = new Map<object, Failure>();
 let ownExitCode: number | undefined;
 let exitTimer: ReturnType<typeof setTimeout> | undefined;
 
-/** Returns a function that undoes the call, also after the failure. So does a later call with the same `name`. */
+/** Returns a function that undoes the call, also after the failure. A later call with this `name` clears the failure. */
 export function exitAfterFailure(name: string, ended: Promise<string>): () => void {
   const watch = {};
   for (const [earlier, failure] of failures) if (failure.name === name) failures.delete(earlier);

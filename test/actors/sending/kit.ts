@@ -30,7 +30,7 @@ export function receivers() {
 /** The root `shop`, and `shop.host` with the receivers: its own machine, the live actor `x`, and the durable kind. */
 export async function tree(options: ClusterOptions & { readonly host?: object } = {}) {
   const cluster = new Cluster(options);
-  const { lines, logger } = logbook();
+  const { lines, texts, logger } = logbook();
   const made = receivers();
   const add = async (name: string, own: object = {}): Promise<Node> => {
     const node = cluster.node(name, { logger, ...own });
@@ -46,5 +46,5 @@ export async function tree(options: ClusterOptions & { readonly host?: object } 
     await cluster.world.run(500);
   };
   const logged = (event: string) => lines.filter((line) => line["event"] === event);
-  return { ...made, cluster, world: cluster.world, host, add, tell, logged, lines };
+  return { ...made, cluster, world: cluster.world, host, add, tell, logged, lines, texts };
 }

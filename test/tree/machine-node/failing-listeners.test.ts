@@ -62,10 +62,18 @@ async function started(kind: keyof typeof KINDS, listen: (self: AnyActorRef) => 
   };
   await send("listen");
   const errors = () => made.lines.flatMap(({ err }) => (err === undefined ? [] : [(err as Error).message]));
-  return { send, errors };
+  return { send, errors, texts: made.texts };
 }
 
 describe.each(["supervised", "live", "durable"] as const)("a %s machine", (kind) => {
+  it("logs the values of a record that a listener rejects with", async () => {
+    const { send, texts } = await started(kind, (self) =>
+      self.on("rang", () => Promise.reject({ status: 429 } as unknown)),
+    );
+    await send("ring");
+    expect(texts).toContainEqual(expect.stringContaining('{"status":429}'));
+  });
+
   describe.each(Object.entries(FAILURES))("with a listener that %s", (_, fail) => {
     it.each<[string, (self: AnyActorRef) => unknown]>([
       ["an emitted event", (self) => self.on("rang", fail)],

@@ -153,10 +153,18 @@ export function record<K extends keyof NodeEvents>(node: Node, name: K): NodeEve
 }
 
 /** Everything that is logged. */
-export function logbook(): { readonly lines: Record<string, unknown>[]; readonly logger: Logger } {
+export function logbook(): {
+  readonly lines: Record<string, unknown>[];
+  readonly texts: string[];
+  readonly logger: Logger;
+} {
+  const texts: string[] = [];
   const lines: Record<string, unknown>[] = [];
-  const note = (fields: object): void => void lines.push(fields as Record<string, unknown>);
-  return { lines, logger: { debug: note, info: note, warn: note, error: note } };
+  const note = (fields: object, text = ""): void => {
+    lines.push(fields as Record<string, unknown>);
+    texts.push(text);
+  };
+  return { lines, texts, logger: { debug: note, info: note, warn: note, error: note } };
 }
 
 /** The states that a node enters from now on. */

@@ -1,4 +1,5 @@
 /** What a caller learns of a node that it may call, but not inspect. */
+import { inspect } from "node:util";
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { HandlerError, machineAt } from "../../../src/index.js";
@@ -6,6 +7,10 @@ import { stage } from "../machine-node/stage.js";
 
 function leak(): never {
   throw new Error("cannot connect to postgres://app:hunter2@db/shop");
+}
+
+function decline(): never {
+  throw { iban: "DE89" } as unknown;
 }
 
 function askForSignIn(): never {
@@ -18,7 +23,7 @@ async function platform(machineOptions = {}) {
     context: { apiKey: "k-77", plan: "gold" },
     initial: "open",
     states: {
-      open: { on: { use: "used", close: "closed", crash: { actions: leak } } },
+      open: { on: { use: "used", close: "closed", crash: { actions: leak }, decline: { actions: decline } } },
       used: {},
       closed: { type: "final" },
     },
@@ -54,4 +59,13 @@ it("gives a trusted child the context, and a confined one what publicContext sel
   const send = { type: "use" };
   expect((await plain.settled(machineAt(plain.own, "platform").send(send))).context).toMatchObject({ apiKey: "k-77" });
   expect((await selected.settled(machineAt(selected.guest, "platform").send(send))).context).toBe("gold");
+});
+
+it("tells a confined child of a crash, but not what was thrown", async () => {
+  const { guest, settled } = await platform();
+  const error = await settled(machineAt(guest, "platform").send({ type: "decline" })).catch(
+    (thrown: unknown) => thrown,
+  );
+  expect(error).toMatchObject({ code: "MACHINE_CRASHED" });
+  expect(inspect(error, { depth: null })).not.toMatch(/DE89|iban/);
 });

@@ -4,6 +4,7 @@ import { handoffOf } from "../../../../machines/actors/progress.js";
 import { boundToContext, runDetached } from "../../../base/async-context.js";
 import { ActorError } from "../../../base/errors.js";
 import { callUser, toError } from "../../../base/mishaps.js";
+import { crashLine } from "../../../tree/crash/crash-text.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";
 import type { InvocationSpec } from "../../statechart/invocation.js";
@@ -565,11 +566,9 @@ export class Resident implements StepOwner, Callee {
   }
 
   #complain(action: string, thrown: unknown): void {
-    const fields = { kind: this.#context.kind.name, id: this.id, action, err: toError(thrown) };
-    this.#context.logger.error(
-      { event: "actor.actionFailed", ...fields },
-      "an action failed after its step was committed",
-    );
+    const { kind, logger } = this.#context;
+    const fields = { event: "actor.actionFailed", kind: kind.name, id: this.id, action, err: toError(thrown) };
+    logger.error(...crashLine(fields, "an action failed after its step was committed", thrown));
   }
 }
 

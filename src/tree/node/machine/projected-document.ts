@@ -57,7 +57,10 @@ export class ProjectedDocument {
     this.#documentOf = result as DocumentOf;
     const isChanged = (id: string): boolean => {
       const known = before?.get(id);
-      return known !== undefined && (this.#tryMake(id, known, []) ?? known)?.digest !== known?.digest;
+      // A child that was given nothing yet asks the latest function by itself.
+      if (known === undefined) return false;
+      const latest = this.#tryMake(id, known, []);
+      return latest !== null && latest.digest !== known?.digest;
     };
     if (before !== null && !ids.some(isChanged)) return;
     this.#published = { kind: "own", given: before ?? new Map() };
