@@ -33,7 +33,7 @@ export interface ReplicaOptions {
   readonly incarnation: number;
   /** Names of all replicas: what one of them has not yet told to know is kept for it. */
   readonly members: readonly string[];
-  /** By beginnings of keys, the longest that fits; the same at all members. @default last_writer_wins for all */
+  /** By beginnings of keys, the longest that fits; the same at all members. @default reject for all */
   readonly strategies?: Readonly<Record<string, ConflictStrategy>>;
   /** From `save()`, of this incarnation, and not older than any message that it has sent. @default nothing: the others tell it */
   readonly saved?: SavedReplica;
@@ -41,7 +41,8 @@ export interface ReplicaOptions {
 
 export type Merged = { readonly changed: readonly string[] } | { readonly refusal: Refusal };
 
-const LAST_WRITER_WINS: ConflictStrategy = { type: "last_writer_wins" };
+/** The only strategy that needs no function and loses no write. */
+const KEEP_ALL: ConflictStrategy = { type: "reject" };
 const NOTHING: VectorClock = {};
 
 export class Replica {
@@ -342,7 +343,7 @@ export class Replica {
 
   /** The same at all members (CF3). */
   #strategyOf(key: string): ConflictStrategy {
-    return this.#strategies.find(([prefix]) => key.startsWith(prefix))?.[1] ?? LAST_WRITER_WINS;
+    return this.#strategies.find(([prefix]) => key.startsWith(prefix))?.[1] ?? KEEP_ALL;
   }
 }
 

@@ -22,8 +22,7 @@ export interface ReplicaOfTreeOptions {
    */
   readonly members: readonly string[];
   /**
-   * How concurrent writes to a key are resolved, by key prefix; the same at each member. @default last_writer_wins for
-   * all
+   * How concurrent writes to a key are resolved, by key prefix; the same at each member. @default reject for all
    */
   readonly strategies?: Readonly<Record<string, ConflictStrategy>>;
 }
