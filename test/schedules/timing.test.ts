@@ -1,6 +1,6 @@
 /** Cron expressions and time zones that were written for another scheduler, or are easily misread. */
 import { Cron } from "croner";
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import type { ScheduleSpec } from "../../machines/schedules/requests.js";
 import { memoryLog } from "../../src/index.js";
 import { hosting, schedules } from "../../src/services.js";
@@ -10,18 +10,16 @@ import { propose } from "../../src/schedules/schedules-host.js";
 import { timetable } from "../../src/schedules/timetable/timetable.js";
 import { logbook, World } from "../tree/node/kit.js";
 
-afterEach(() => void vi.restoreAllMocks());
-
 const task = { type: "report" };
 const specOf = (cron: string): Promise<ScheduleSpec> =>
   toSpec("report", { cron, task }, { nowMs: 0, workflows: undefined, group: "default" });
 
-async function startRoot({ hasLogger = true } = {}) {
+async function startRoot() {
   const world = new World();
-  const { lines, logger } = logbook();
+  const { logger } = logbook();
   const shop = world.node({
     path: "shop",
-    ...(hasLogger && { logger }),
+    logger,
     ...hosting(memoryLog({ clock: world.clock })),
   });
   await world.settle(shop.start());
@@ -30,7 +28,6 @@ async function startRoot({ hasLogger = true } = {}) {
     shop,
     declare: (name: string, cron: string, timeZone = "UTC") =>
       world.settle(schedules(shop).declare(name, { cron, timeZone, task })),
-    warned: () => lines.filter(({ event }) => event === "schedule.ambiguous").map(({ schedule }) => schedule),
   };
 }
 
@@ -76,20 +73,23 @@ test.each(["0 12 * * * *", "0 0 12 * * ?", "0 0 9 ? * MON#2", "0 0 9 ? * 0-4", "
   (cron) => expect(timetable.warnings({ cron, timeZone: "UTC" })).toEqual([]),
 );
 
-test("an AWS expression keeps its meaning, and is logged once", async () => {
-  const { declare, warned } = await startRoot();
-  const [first = 0, second = 0] = (await declare("a", "0 12 * * ? *")).nextTimesMs;
-  await declare("b", "0 12 * * ? *");
-  expect([second - first, warned()]).toEqual([3_600_000, ["a"]]);
-});
-
-test("without a logger, the warning is a process warning", async () => {
-  const emitted = vi.spyOn(process, "emitWarning").mockReturnValue();
-  await (await startRoot({ hasLogger: false })).declare("a", "0 12 * * ? *");
-  expect(emitted.mock.calls).toEqual([
-    [expect.stringMatching(/^schedule a: .*AWS/), "FractalTreeWarning", "schedule.ambiguous"],
-  ]);
-});
+test.each(["0 12 * * ? *", "0 0 9 ? * 2-6"])(
+  "a new schedule with %s is rejected, and a stored one goes on",
+  async (cron) => {
+    const { declare, world, shop } = await startRoot();
+    await expect(declare("a", cron)).rejects.toMatchObject({ option: "cron", value: cron });
+    await world.settle(
+      propose(clientOf(shop, undefined), {
+        type: "schedule.declare",
+        name: "a",
+        spec: await specOf(cron),
+        isPaused: false,
+      }),
+    );
+    expect((await declare("a", cron)).timing).toEqual({ cron, timeZone: "UTC" });
+    await expect(declare("a", "0 13 * * ? *")).rejects.toMatchObject({ option: "cron" });
+  },
+);
 
 test("a new schedule with an ambiguous abbreviation is rejected with the zone that it would get", async () => {
   const { declare, world, shop } = await startRoot();
@@ -102,15 +102,15 @@ test("a new schedule with an ambiguous abbreviation is rejected with the zone th
   expect(await world.settle(schedules(shop).list())).toEqual([]);
 });
 
-test("other short names are accepted, with a warning if they lack the expected daylight saving time", async () => {
-  const { declare, warned } = await startRoot();
-  for (const timeZone of ["UTC", "GMT", "CET", "JST", "EST5EDT", "EST", "MST"])
-    await declare(timeZone, "0 9 * * *", timeZone);
-  expect(warned()).toEqual(["EST", "MST"]);
+test("other short names are accepted, unless they lack the expected daylight saving time", async () => {
+  const { declare } = await startRoot();
+  for (const timeZone of ["UTC", "GMT", "CET", "JST", "EST5EDT"]) await declare(timeZone, "0 9 * * *", timeZone);
+  for (const timeZone of ["EST", "MST"])
+    await expect(declare(timeZone, "0 9 * * *", timeZone)).rejects.toMatchObject({ option: "timeZone" });
 });
 
-test("a schedule that is stored with an abbreviation can be declared again, with a warning", async () => {
-  const { declare, world, shop, warned } = await startRoot();
+test("a schedule that is stored with an abbreviation can be declared again", async () => {
+  const { declare, world, shop } = await startRoot();
   const spec = { ...(await specOf("0 9 * * *")), timing: { cron: "0 9 * * *", timeZone: "BST" } };
   await world.settle(
     propose(clientOf(shop, undefined), { type: "schedule.declare", name: "a", spec, isPaused: false }),
@@ -118,7 +118,6 @@ test("a schedule that is stored with an abbreviation can be declared again, with
   const stored = await world.settle(schedules(shop).get("a"));
   expect(await declare("a", "0 9 * * *", "BST")).toEqual(stored);
   expect((await declare("a", "0 10 * * *", "BST")).timing).toEqual({ cron: "0 10 * * *", timeZone: "BST" });
-  expect(warned()).toEqual(["a"]);
   await expect(declare("a", "0 9 * * *", "IST")).rejects.toMatchObject({ option: "timeZone" });
   await declare("a", "0 9 * * *", "Europe/London");
   await expect(declare("a", "0 9 * * *", "BST")).rejects.toMatchObject({ option: "timeZone" });

@@ -23,10 +23,6 @@ const FIXED_OFFSET: ReadonlyMap<string, Readings> = new Map<string, Readings>([
   ["MST", ["America/Phoenix (UTC-7 all year)", "America/Denver"]],
 ]);
 
-export function isAmbiguousZone(timeZone: string): boolean {
-  return AMBIGUOUS.has(timeZone.toUpperCase());
-}
-
 /** Returns both readings of a misleading abbreviation, or null for any other time zone. */
 export function zoneWarning(timeZone: string): string | null {
   const name = timeZone.toUpperCase();

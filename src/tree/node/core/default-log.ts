@@ -16,12 +16,7 @@ interface DefaultLog {
 }
 
 /** The source of these events emits its own warning, whose code and cause programs rely on. */
-const SELF_REPORTED: ReadonlySet<unknown> = new Set([
-  "user.failed",
-  "node.fenced",
-  "transport.rejected",
-  "schedule.ambiguous",
-]);
+const SELF_REPORTED: ReadonlySet<unknown> = new Set(["user.failed", "node.fenced", "transport.rejected"]);
 
 const logs = new WeakMap<Transport, DefaultLog>();
 const simulatedClocks = new WeakSet<Clock>();
