@@ -19,6 +19,7 @@ export function healthOf(tables: ScheduleTables, timetable: Timetable): Schedule
     if (tables.isTooNew(name)) continue;
     const [spec, state] = [row as SpecRow, tables.state(name)];
     health.total += 1;
+    if (spec.isUnlisted === true) continue;
     add(health.ambiguous, name, timetable.warnings(spec.timing).join("; "));
     if (state.isPaused) {
       health.paused += 1;
@@ -41,9 +42,9 @@ export function describeDrop({ outcome, atMs }: TickRecord): string {
 }
 
 /** A tick that waits under `overlap: "queue"` has no failures, and counts only once it is late. */
-export function whyBlocked(tables: ScheduleTables, { target, graceMs }: SpecRow, state: StateRow): string {
+export function whyBlocked(tables: ScheduleTables, { target, graceMs, isUnlisted }: SpecRow, state: StateRow): string {
   const { retry, nextMs, isPaused } = state;
-  if (isPaused) return "";
+  if (isPaused || isUnlisted === true) return "";
   if (target.kind === "workflow" && nextMs !== null && !hasDispatcher(tables, target.group))
     return noDispatcher(target.group);
   return retry !== null && (retry.failures > 0 || delayOf(tables, state) > graceMs) ? retry.problem : "";

@@ -64,6 +64,10 @@ export class Scheduler {
       return this.#sleep(name);
     }
     followClock(tables, this.timetable, name, spec);
+    if (spec.isUnlisted === true && manual.length === 0) {
+      if (retry !== null) tables.update(name, { retry: null });
+      return tables.wakeSchedule(name, null); // ZS5
+    }
     const tick = manual[0] ?? this.#dueTick(name, spec);
     if (tick !== null) return this.#fire(name, spec, tick);
     if (retry !== null) tables.update(name, { retry: null });

@@ -6,6 +6,7 @@
  * ZS3. A tick's run is created as pending, then recorded here, and only then started. Retention never deletes a pending
  *      run, so a repeated creation finds it; a repeated start that finds no run knows that the run has ended.
  * ZS4. Declaring a schedule again with the same spec changes nothing.
+ * ZS5. A schedule from the option `schedules` fires only while a running replica lists it.
  */
 import type { LinkedMachine } from "../state/linked-machine.js";
 import type { Proposal, Refusal } from "../state/log-machine.js";
@@ -29,7 +30,7 @@ import {
 } from "./requests.js";
 import { freshCursor } from "./rewinding.js";
 import { Scheduler } from "./scheduler.js";
-import { leftoverSchedules, listSchedules, summaryOf } from "./summaries.js";
+import { listSchedules, summaryOf } from "./summaries.js";
 import { ScheduleTables, SPEC_FORMAT, type SpecRow } from "./tables.js";
 
 type Of<Type extends ScheduleRequest["type"]> = Extract<ScheduleRequest, { readonly type: Type }>;
@@ -111,8 +112,10 @@ function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<Sched
   const { tables } = scheduler;
   if (request.type === "schedule.list") return listSchedules(tables, request);
   if (request.type === "schedule.health") return { type: request.type, health: healthOf(tables, scheduler.timetable) };
-  if (request.type === "schedule.leftovers")
-    return { type: request.type, names: leftoverSchedules(tables, request.listed) };
+  if (request.type === "schedule.unlist") {
+    if (lease === "") unlistAllBut(tables, request.listed);
+    return { type: "schedule.unlisted" };
+  }
   if (request.type === "dispatcher.join") {
     join(tables, lease, request.group);
     return { type: "dispatcher.joined" };
@@ -147,13 +150,22 @@ function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<Sched
   }
 }
 
+/** Each finds the mark when its timer rings (ZS5). */
+function unlistAllBut(tables: ScheduleTables, listed: readonly string[]): void {
+  const kept = new Set(listed);
+  for (const name of tables.keys("specs")) {
+    const spec = kept.has(name) || tables.isTooNew(name) ? undefined : tables.spec(name);
+    if (spec?.isListed === true && spec.isUnlisted !== true) tables.set("specs", name, { ...spec, isUnlisted: true });
+  }
+}
+
 function takesEffect({ mode, spec }: Of<"schedule.apply">, stored: SpecRow | undefined): boolean {
   if (mode === "adopt") return stored !== undefined && hasSpec(stored, spec);
   return mode === "start" || stored?.isListed === true;
 }
 
 function hasSpec(row: SpecRow, spec: ScheduleSpec): boolean {
-  const { format: _format, declaredBy: _declaredBy, isListed: _isListed, ...stored } = row;
+  const { format: _format, declaredBy: _declaredBy, isListed: _isListed, isUnlisted: _isUnlisted, ...stored } = row;
   return isSameData(stored, spec);
 }
 
@@ -169,7 +181,10 @@ function declare(
   const listing = request.type === "schedule.apply" ? ({ isListed: true } as const) : {};
   const row: SpecRow = { ...spec, format: SPEC_FORMAT, declaredBy: caller, ...listing };
   if (before !== undefined && hasSpec(before, spec)) {
-    if (before.isListed !== row.isListed) tables.set("specs", name, { ...row, declaredBy: before.declaredBy });
+    const wasUnlisted = before.isUnlisted === true;
+    if (wasUnlisted || before.isListed !== row.isListed)
+      tables.set("specs", name, { ...row, declaredBy: before.declaredBy });
+    if (wasUnlisted) scheduler.advance(name);
     return described(tables, name); // ZS4
   }
   if (before === undefined && tables.size("specs") >= max) {

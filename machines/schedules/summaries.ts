@@ -5,6 +5,8 @@ import { whyBlocked } from "./health.js";
 import type { ScheduleAnswer, ScheduleRequest, ScheduleSummary } from "./requests.js";
 import type { ScheduleTables, SpecRow } from "./tables.js";
 
+const UNLISTED = "no running replica lists it in its option schedules, so it does not fire";
+
 const PAGE_MAX = 50;
 /** Each page reads and sorts all names, so a long list needs long pages. */
 const PAGE_FACTOR_MAX = 40;
@@ -14,7 +16,6 @@ export function summaryOf(tables: ScheduleTables, name: string): ScheduleSummary
   if (spec === undefined) return null;
   const { timing, target, overlap, missed, graceMs } = spec;
   const { isPaused, nextMs, retry, manual, starting, recent } = tables.state(name);
-  const lacksDispatcher = target.kind === "workflow" && !hasDispatcher(tables, target.group);
   return {
     name,
     timing,
@@ -23,11 +24,16 @@ export function summaryOf(tables: ScheduleTables, name: string): ScheduleSummary
     missed,
     graceMs,
     isPaused,
-    nextMs,
-    problem: lacksDispatcher ? noDispatcher(target.group) : (retry?.problem ?? null),
+    nextMs: spec.isUnlisted === true ? null : nextMs,
+    problem: problemOf(tables, spec, retry?.problem ?? null),
     starting: [...(starting === null ? [] : [starting.tick]), ...manual].map(({ id }) => id),
     recent,
   };
+}
+
+function problemOf(tables: ScheduleTables, { target, isUnlisted }: SpecRow, ofRetry: string | null): string | null {
+  if (isUnlisted === true) return UNLISTED;
+  return target.kind === "workflow" && !hasDispatcher(tables, target.group) ? noDispatcher(target.group) : ofRetry;
 }
 
 /** Sorted by name, without the schedules that a later release has written. */
@@ -45,15 +51,6 @@ export function listSchedules(
   const schedules = page.flatMap((name) => summaryOf(tables, name) ?? []);
   const hasMore = names.length > offset + page.length;
   return { type: "schedule.listed", schedules, hasMore, ...(only && { total: names.length }) };
-}
-
-/** The schedules that came from the option `schedules` and still fire, but are not among `listed`. */
-export function leftoverSchedules(tables: ScheduleTables, listed: readonly string[]): readonly string[] {
-  const known = new Set(listed);
-  return tables
-    .keys("specs")
-    .filter((name) => !known.has(name) && !tables.isTooNew(name))
-    .filter((name) => tables.spec(name)?.isListed === true && !tables.state(name).isPaused);
 }
 
 function isCounted(tables: ScheduleTables, name: string, as: "paused" | "blocked"): boolean {

@@ -20,6 +20,8 @@ export interface SpecRow extends ScheduleSpec {
   readonly declaredBy: string | null;
   /** True if it comes from a replica's option `schedules`. Any other declaration clears it. */
   readonly isListed?: true;
+  /** True while no running replica lists it any more. It then fires no tick, and its cursor stays, as in an outage. */
+  readonly isUnlisted?: true;
 }
 
 /** Every tick from the first time to the second has fired. */

@@ -1,6 +1,6 @@
 /** Finds where running replicas disagree, and describes it for the log and for `doctor`. */
 import { spokenDuration } from "../state/spoken-duration.js";
-import { type ScheduleAnswer, SCHEDULES, type ScheduleSpec } from "../schedules/requests.js";
+import { type ScheduleAnswer, type ScheduleSpec } from "../schedules/requests.js";
 import type { LinkedFacts } from "../state/linked-machine.js";
 import { textOfData } from "../state/plain-data.js";
 import type { Disagreement, SettingsHealth } from "./requests.js";
@@ -9,7 +9,6 @@ import { type Listing, type RunningReplica, sendListing, type SettingsTables } f
 type Given = Disagreement["given"];
 
 const DISAGREEMENTS_MAX = 20;
-const LEFTOVERS_MAX = 10;
 
 const RULES: Readonly<Record<Disagreement["rule"], (value: string | undefined) => string>> = {
   latestStart: (value) => `${value} applies, because its replica started last`,
@@ -35,15 +34,7 @@ export function healthOf(tables: SettingsTables, facts: LinkedFacts): SettingsHe
     settings,
     disagreementCount: all.length,
     disagreements: all.slice(0, DISAGREEMENTS_MAX),
-    ...leftoversOf(tables, facts),
   };
-}
-
-function leftoversOf(tables: SettingsTables, { send }: LinkedFacts): Pick<SettingsHealth, "leftoverSchedules"> {
-  const listed = tables.replicas().flatMap(({ path }) => tables.scheduleNames(path));
-  const outcome = send(SCHEDULES, { request: { type: "schedule.leftovers", listed }, lease: "", caller: null }, true);
-  const names = "answer" in outcome ? (outcome.answer as { readonly names: readonly string[] }).names : [];
-  return names.length === 0 ? {} : { leftoverSchedules: { count: names.length, names: names.slice(0, LEFTOVERS_MAX) } };
 }
 
 export function describeDisagreement({ setting, given, winner, rule }: Disagreement): string {

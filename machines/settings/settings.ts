@@ -3,11 +3,13 @@
  * applies. A replica counts as running while it has a lease.
  *
  * AS1. A setting or schedule has the value of the replica that started last, among the running ones that give it.
- * AS2. A setting or schedule that no running replica gives keeps its recorded value.
+ * AS2. A schedule that no running replica lists does not fire. A setting that none gives keeps its recorded value, because
+ *      its replica may only be away. But such a retention never deletes earlier than its default.
  * AS3. A replica keeps its place in the order of starts when it replaces its lease or joins again.
  * AS4. A log has no settings of the replicas that used it under release 0.1.0, or under a root without `startApp`. For an
  *      hour after a root has found signs of them, the record counts as incomplete, and no default deletes anything.
  */
+import { SCHEDULES } from "../schedules/requests.js";
 import type { LinkedFacts, LinkedMachine } from "../state/linked-machine.js";
 import type { Facts, Proposal, Refusal } from "../state/log-machine.js";
 import { isSameData } from "../state/plain-data.js";
@@ -31,6 +33,7 @@ import {
   type ReplicaRow,
   schedulesOf,
   sendListing,
+  type SettingsScope,
   SettingsTables,
 } from "./tables.js";
 
@@ -43,27 +46,26 @@ const INCOMPLETE_MS = 3_600_000;
 /** The alarm that ends AS4. Every other alarm is the path of a replica to drop. */
 const COMPLETE = "$complete";
 
-/** `pool` is the path below which the replicas are. */
-export function createSettings(pool: string): LinkedMachine<SettingsRequest, SettingsAnswer, SettingsNotice> {
+export function createSettings(scope: SettingsScope): LinkedMachine<SettingsRequest, SettingsAnswer, SettingsNotice> {
   return {
     name: SETTINGS,
     version: 1,
     isLinked: true,
     maySpanRecords: true,
     decide: (stored, proposal, facts) => {
-      const tables = new SettingsTables(stored);
-      const outcome = answer(tables, proposal, facts, pool);
+      const tables = new SettingsTables(stored, scope);
+      const outcome = answer(tables, proposal, facts);
       return "refusal" in outcome ? outcome : tables.answering(outcome);
     },
     // The schedules machine ends the lease in the same decision, so the replica's schedules change in a later one.
     left: (stored, lease, { isLeaseReplaced = false }) => {
-      const tables = new SettingsTables(stored);
+      const tables = new SettingsTables(stored, scope);
       const replica = tables.replicas().find((each) => each.lease === lease);
       if (replica !== undefined) dropAfter(tables, replica.path, isLeaseReplaced ? REJOIN_MS : 0); // AS3
       return tables.effects;
     },
     rang: (stored, key, facts) => {
-      const tables = new SettingsTables(stored);
+      const tables = new SettingsTables(stored, scope);
       if (key === COMPLETE) record(tables, facts, { isIncomplete: false });
       else drop(tables, key, facts);
       return tables.effects;
@@ -75,8 +77,8 @@ function answer(
   tables: SettingsTables,
   { request, lease, caller }: Proposal<SettingsRequest>,
   facts: LinkedFacts,
-  pool: string,
 ): Outcome {
+  const { pool } = tables.scope;
   const isReplica = caller !== null && caller.startsWith(`${pool}.`);
   switch (request.type) {
     case "settings.health":
@@ -101,7 +103,11 @@ function forbidden(message: string): Outcome {
 }
 
 /** A root without `startApp` ends leases without this machine, and rejects the replicas that try to join. */
-function begin(tables: SettingsTables, { replica, claim, leases, isInherited }: BeginRequest, facts: Facts): Joined {
+function begin(
+  tables: SettingsTables,
+  { replica, claim, leases, isInherited }: BeginRequest,
+  facts: LinkedFacts,
+): Joined {
   const leaseByPath = new Map(leases.map(([lease, path]) => [path, lease]));
   for (const { path, lease } of tables.replicas()) {
     if (lease !== null && lease !== leaseByPath.get(path))
@@ -110,6 +116,7 @@ function begin(tables: SettingsTables, { replica, claim, leases, isInherited }: 
   for (const [lease, path] of leases) {
     if (tables.replica(path)?.lease !== lease) tables.tell(lease, { type: "settings.wanted" });
   }
+  unlistAllBut(tables, [...leaseByPath.keys()], facts);
   const hasUnknownReplica = leases.some(([, path]) => path !== replica && tables.replica(path) === undefined);
   const isIncomplete = hasUnknownReplica || (isInherited && tables.application === undefined); // AS4
   if (isIncomplete) tables.wake(COMPLETE, INCOMPLETE_MS, facts.nowMs + INCOMPLETE_MS);
@@ -155,6 +162,12 @@ function list(tables: SettingsTables, path: string, request: ListRequest, facts:
   return mode === "start" && "refusal" in outcome ? outcome : { type: "settings.listed" };
 }
 
+/** Stops the schedules that none of these replicas lists (AS2). A replica lists its own again whenever it joins. */
+function unlistAllBut(tables: SettingsTables, replicas: readonly string[], { send }: LinkedFacts): void {
+  const listed = replicas.flatMap((path) => tables.scheduleNames(path));
+  send(SCHEDULES, { request: { type: "schedule.unlist", listed }, lease: "", caller: null }, false);
+}
+
 function dropAfter(tables: SettingsTables, path: string, afterMs: number): void {
   tables.set("replicas", path, { ...tables.replica(path), lease: null });
   tables.wake(path, afterMs);
@@ -166,26 +179,24 @@ function drop(tables: SettingsTables, path: string, facts: LinkedFacts): void {
   for (const name of tables.scheduleNames(path)) {
     const [first, next] = tables.listings(name, replicas);
     tables.delete(schedulesOf(path), name);
-    if (first?.replica.path !== path || next === undefined || isSameData(first.spec, next.spec)) continue; // AS2
+    if (first?.replica.path !== path || next === undefined || isSameData(first.spec, next.spec)) continue;
     sendListing(facts, name, next, { mode: "follow" }); // AS1
   }
-  const given = Object.keys(tables.replica(path)?.values ?? {});
   tables.delete("replicas", path);
   record(tables, facts);
-  const others = tables.replicas();
-  const leavesSetting = given.some((setting) => !others.some(({ values }) => setting in values));
-  for (const { lease } of others) {
-    if (lease === null) continue;
-    if (leavesSetting) tables.tell(lease, { type: "settings.kept" }); // AS2
-    if (leavesSchedule) tables.tell(lease, { type: "settings.scheduleKept" });
-  }
+  if (leavesSchedule)
+    unlistAllBut(
+      tables,
+      tables.replicas().map((other) => other.path),
+      facts,
+    );
 }
 
 /** Records the values of the running replicas, and announces a change to them and to the root. */
 function record(tables: SettingsTables, facts: Facts, change: Partial<ApplicationRow> = {}): void {
   const before: ApplicationRow = tables.application ?? { values: {}, isIncomplete: false, root: "" };
   const replicas = tables.replicas();
-  const values = { ...before.values }; // AS2
+  const values = { ...tables.scope.remainderOf(before.values) }; // AS2
   const declarations = { ...before.declarations };
   for (const replica of replicas.toReversed()) {
     Object.assign(values, replica.values); // AS1

@@ -2,6 +2,7 @@
 import { type ListingMode, SCHEDULES, type ScheduleSpec } from "../schedules/requests.js";
 import { Draft } from "../state/draft.js";
 import type { LinkedFacts, PeerOutcome } from "../state/linked-machine.js";
+import type { Tables } from "../state/log-machine.js";
 import type { Declarations, ReplicaClaim, SettingsNotice, SettingValues } from "./requests.js";
 
 export interface ReplicaRow extends Pick<ReplicaClaim, "values" | "rootOptions"> {
@@ -30,7 +31,22 @@ export interface Listing {
   readonly spec: ScheduleSpec;
 }
 
+/** The application, as far as the machine must know it. */
+export interface SettingsScope {
+  /** The path below which the replicas are. */
+  readonly pool: string;
+  /** Returns what remains of recorded values if no running replica gives them (AS2). */
+  remainderOf(values: SettingValues): SettingValues;
+}
+
 export class SettingsTables extends Draft<SettingsNotice> {
+  readonly scope: SettingsScope;
+
+  constructor(stored: Tables, scope: SettingsScope) {
+    super(stored);
+    this.scope = scope;
+  }
+
   /** Undefined until a root has recorded settings. */
   get application(): ApplicationRow | undefined {
     return this.get("application", "") as ApplicationRow | undefined;

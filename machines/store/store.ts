@@ -32,7 +32,7 @@ import { endWatches, unwatch, watch, watchesOf } from "./watching.js";
 type Decided = Decision<StoreAnswer, StoreNotice>;
 type Of<Type extends StoreRequest["type"]> = Extract<StoreRequest, { readonly type: Type }>;
 
-const DEFAULTS: StoreLimits = {
+export const DEFAULTS: StoreLimits = {
   keysMax: 100_000,
   valueBytesMax: 65_536,
   bytesMax: 67_108_864,

@@ -7,6 +7,7 @@
 import { allLeases } from "../../machines/leases/lease-tables.js";
 import { lenientLimits } from "../../machines/settings/lenient-limits.js";
 import type { AppliedSettings, BeginRequest, ReplicaClaim, SettingValues } from "../../machines/settings/requests.js";
+import type { SettingsScope } from "../../machines/settings/tables.js";
 import type { Tables } from "../../machines/state/log-machine.js";
 import type { BacklogLimits } from "../../machines/tasks/backlog/contract.js";
 import type { Machine } from "../coordination/host/host-decisions.js";
@@ -25,10 +26,8 @@ export type DeclaredDefaults = ReadonlyMap<string, TaskDefaults>;
 type Build = (limits: RootLimits, declared: DeclaredDefaults) => readonly Machine[];
 
 /** The replica of an application that a root runs in, as far as settings are concerned. */
-export interface SettingsSource {
+export interface SettingsSource extends SettingsScope {
   readonly path: string;
-  /** The path below which all replicas are. */
-  readonly pool: string;
   /** False on a storage that only one process can use. */
   readonly isShared: boolean;
   claim(): ReplicaClaim;

@@ -1,7 +1,7 @@
 /** What an application does with stored data after a deploy has added or removed an option. */
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, type AppOptions, startApp } from "../../src/app.js";
+import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js";
 import { eventually } from "../support/eventually.js";
 import { findings } from "../support/findings.js";
 import { double, recorder } from "./shop.js";
@@ -54,34 +54,37 @@ it.each(["a folder", "PostgreSQL"] as const)(
   },
 );
 
-it("does not warn of actors that finished under doneMs, or of a schedule that was declared at run time", async () => {
+it("does not warn of actors that finished under doneMs", async () => {
   const actors = [actorKind("order", machine, { retention: { doneMs: 3_600_000 } })];
   const shop = { ...(await shopOn("a folder")), actors };
   await using first = await deploy(shop);
   await first.orders.create("a");
   await first.orders.send("a", { type: "end" });
-  await first.app.schedules.declare("nightly", schedules.nightly);
   await first.app.stop();
   await using second = await deploy(shop);
   await second.orders.get("a");
-  expect(["actors.retentionMissed", "app.unlistedSchedules"].flatMap(second.logged)).toEqual([]);
+  expect(second.logged("actors.retentionMissed")).toEqual([]);
 });
 
-it("names a schedule that was deleted with the whole option, until it is paused", async () => {
+const nextOf = async ({ app }: { app: App }) => (await app.schedules.get("nightly"))?.nextMs;
+
+it("stops a schedule that was deleted with the whole option, until it is declared", async () => {
   const shop = await shopOn("a folder");
   await (await deploy({ ...shop, schedules })).app.stop();
   await using next = await deploy(shop);
-  expect(next.logged("app.unlistedSchedules")).toMatchObject([{ names: ["nightly"] }]);
-  expect(JSON.stringify(await findings(next.app.node, "settings"))).toContain("nightly");
-  await next.app.schedules.pause("nightly");
-  expect(JSON.stringify(await findings(next.app.node, "settings"))).not.toContain("nightly");
+  expect(await nextOf(next)).toBeNull();
+  expect(JSON.stringify(await findings(next.app.node, "schedules"))).not.toContain("nightly");
+  await next.app.schedules.declare("nightly", schedules.nightly);
+  await next.app.stop();
+  await using last = await deploy(shop);
+  expect(await nextOf(last)).toEqual(expect.any(Number));
 });
 
-it("names such a schedule only when the last replica that lists it has gone", async () => {
+it("stops such a schedule only when the last replica that lists it has gone", async () => {
   const shop = await shopOn("PostgreSQL");
   await using old = await deploy({ ...shop, schedules });
   await using next = await deploy(shop);
-  expect(next.logged("app.unlistedSchedules")).toEqual([]);
+  expect(await nextOf(next)).toEqual(expect.any(Number));
   await old.app.stop();
-  await eventually(() => expect(next.logged("app.unlistedSchedules")).toMatchObject([{ names: ["nightly"] }]));
+  await eventually(async () => expect(await nextOf(next)).toBeNull());
 });

@@ -69,13 +69,16 @@ it("frees the folder after a failed start", async () => {
   expect(await app.schedules.list()).toEqual([]);
 });
 
-it("reports a stored schedule that is no longer listed, and keeps it", async () => {
+it("keeps a stored schedule that is no longer listed, without a next time", async () => {
   await (await startShop({ storage })).stop();
   const { logger, warnings } = recorder();
   const schedules = { nightly: { cron: "0 2 * * *", task: double, input: 4 } };
   await using app = await startApp({ name: "shop", storage, schedules, logger });
-  expect(warnings).toMatchObject([{ event: "app.unlistedSchedules", names: ["weekly"], count: 1 }]);
-  expect(await app.schedules.get("weekly")).not.toBeNull();
+  expect(warnings).toEqual([]);
+  expect(await app.schedules.get("weekly")).toMatchObject({
+    nextTimesMs: [],
+    problem: expect.stringContaining("lists"),
+  });
 });
 
 it("runs stored work only after the caller has the application", async () => {

@@ -87,34 +87,16 @@ async function completed(app: App): Promise<number> {
 }
 
 describe("the limits of the root", () => {
-  it("are those of a replica that is not the root, and outlast it", async () => {
-    const web = await start();
-    const worker = await start(keeping({ endedMax: 3 }));
+  it("are those of a replica that is not the root, and delete no earlier than the default once it has gone", async () => {
+    const web = await start({ tasks: double.handler(({ input }) => input) });
+    const worker = await start(keeping({ endedMax: 3, endedMs: 24 * HOUR_MS }));
     await complete(worker, 5);
     expect([web.isRoot, await completed(web)]).toEqual([true, 3]);
-    expect(warnings).toEqual([]);
     await stop(worker);
-    const kept = { event: "app.settingKept", setting: "parts.services.tasks.endedMax" };
-    expect(warnings).toMatchObject([kept, { event: "tasks.retentionCut", bound: "endedMax" }]);
-    const advice = { status: "warn", found: "parts.services.tasks.endedMax is 3, but no running replica gives it" };
-    expect(await settled(findings(web.node, "settings"))).toMatchObject([advice]);
-    await stop(web);
-
-    const next = await start({ tasks: double.handler(({ input }) => input) });
-    await complete(next, 2);
-    expect(await completed(next)).toBe(3);
-    expect(warnings.filter(({ event }) => event !== "tasks.retentionCut")).toMatchObject([kept, kept]);
-  });
-
-  it("are named as left over by a replica that was between two leases when their replica stopped", async () => {
-    await start();
-    const bystander = await start();
-    const worker = await start(keeping({ endedMax: 3 }));
-    const stopping = worker.stop();
-    (await clientOf(bystander.node).lease()).end("the test ends it");
-    await settled(stopping);
-    await clock.advance(15_000);
-    expect(warnings.filter(({ event }) => event === "app.settingKept")).toHaveLength(2);
+    await complete(web, 2);
+    expect(await completed(web)).toBe(5);
+    const recorded = { status: "ok", found: "parts.services.tasks.endedMs is 86400000 (recorded)" };
+    expect(await settled(findings(web.node, "settings"))).toMatchObject([recorded]);
   });
 
   it("keep tasks that are past the default when a replica without options becomes the root", async () => {
@@ -304,4 +286,48 @@ it("names each disagreement and the value that applies, in the log and for docto
   expect(await settled(findings(older.node, "settings"))).toMatchObject([
     { found: "parts.services.tasks.endedMax is 1" },
   ]);
+});
+
+describe("a schedule that no running replica lists", () => {
+  function ticking() {
+    const ticks: string[] = [];
+    const tasks = double.handler(({ id, input }) => (ticks.push(id), input));
+    const listing = (name: string): Options => ({
+      schedules: { [name]: { everyMs: 60_000, task: double, input: 1, missed: "all" } },
+    });
+    return { tasks, listing, count: (name: string) => ticks.filter((id) => id.startsWith(`${name}@`)).length };
+  }
+
+  it("fires none of its overdue ticks under a new root that has renamed it", async () => {
+    const { tasks, listing, count } = ticking();
+    await stop(await start({ tasks, ...listing("nightly") }));
+    await clock.advance(300_000);
+    await start({ tasks, ...listing("billing") });
+    await clock.advance(120_000);
+    expect([count("nightly"), count("billing")]).toEqual([0, 2]);
+  });
+
+  it("waits while its replica is away, can be run by hand, and then catches up", async () => {
+    const { tasks, listing, count } = ticking();
+    const web = await start({ tasks });
+    await stop(await start(listing("meter")));
+    await clock.advance(180_000);
+    expect(count("meter")).toBe(0);
+    await settled(web.schedules.runNow("meter"));
+    await clock.advance(1_000);
+    expect(count("meter")).toBe(1);
+    await start(listing("meter"));
+    await clock.advance(10_000);
+    expect(count("meter")).toBe(4);
+  });
+
+  it("goes on through a new lease and a new root", async () => {
+    const { tasks, listing, count } = ticking();
+    const web = await start({ tasks });
+    const worker = await start({ tasks, ...listing("meter") });
+    await replaceLease(worker);
+    await stop(web);
+    await clock.advance(180_000);
+    expect(count("meter")).toBe(3);
+  });
 });

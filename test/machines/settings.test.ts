@@ -9,6 +9,6 @@ test.for([
   ["settings.list", "operator", "FORBIDDEN"],
   ["settings.begin", "replicas.a", "FORBIDDEN"],
 ] as const)("rejects %s from node.%s with %s", ([type, caller, code]) => {
-  const host = new LogHost(createSettings("node.replicas"));
+  const host = new LogHost(createSettings({ pool: "node.replicas", remainderOf: (values) => values }));
   expect(host.ask(caller, { type } as never)).toBe(code);
 });

@@ -30,7 +30,7 @@ import { Candidacy } from "../succession/candidacy.js";
 import { addChildren } from "./children.js";
 import { defineWorkflows } from "./define-workflows.js";
 import type { Closers } from "../closers.js";
-import { declareSchedules, reportUnlistedSchedules } from "../settings/declared-schedules.js";
+import { declareSchedules } from "../settings/declared-schedules.js";
 import { LagMonitor } from "../succession/lag-monitor.js";
 import { Lifecycle, type LifecycleSteps } from "./lifecycle.js";
 import { createCandidate, createMember, memberOptionsOf } from "./nodes.js";
@@ -202,7 +202,7 @@ export class Replica implements App {
     return {
       standForRoot: (signal) => this.#standForRoot(signal),
       join: (signal) => this.#join(signal),
-      reportSettings: (signal) => this.#reportSettings(signal),
+      reportSettings: (signal) => this.#settings.report(signal),
       hostActors: (signal) => this.#despiteOutage(() => this.#hostActors(signal), signal),
       addChildren: typeof children === "function" ? (observer) => this.#addChildren(children, observer) : null,
       reportOverdue: () => logger.warn({ event: "app.startOverdue", app }, OVERDUE_WARNING),
@@ -219,11 +219,6 @@ export class Replica implements App {
     await this.#settings.join(signal);
     await this.#runWorkflows(signal);
     await this.#despiteOutage(() => declareSchedules(this.node, this.#settings, this.#options, signal), signal);
-  }
-
-  #reportSettings(signal: AbortSignal): Promise<unknown> {
-    const unlisted = this.#despiteOutage(() => reportUnlistedSchedules(this.node, this.#options, signal), signal);
-    return Promise.all([unlisted, this.#settings.report(signal)]);
   }
 
   #addChildren(childrenOf: ChildrenOfApp, observer: StartObserver): void {

@@ -67,13 +67,7 @@ export class JoinLoop {
         await sleep(clock, RETRY_MS, ended);
       }
       this.#latest = this.#join();
-      this.#reportKeptAfter(this.#latest).catch(() => {});
     }
-  }
-
-  /** Logs the settings that still apply although no replica gives them. Without a lease, this one missed those notices. */
-  async #reportKeptAfter(join: Join): Promise<void> {
-    if ((await join) !== null) await this.#port.log.reportKept();
   }
 
   #join(): Join {

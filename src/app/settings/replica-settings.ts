@@ -20,7 +20,6 @@ import {
 } from "../../../machines/settings/requests.js";
 import type { ActorKind } from "../../actors/kind/actor-kind.js";
 import { unlessAborted } from "../../base/async/abort.js";
-import { sleep } from "../../base/async/sleep.js";
 import { codeOf } from "../../base/mishaps.js";
 import type { Node } from "../../tree/node/node.js";
 import { clientOf, type ServiceClient } from "../../coordination/client/client.js";
@@ -34,6 +33,7 @@ import { REPLICAS } from "../../tree/protocol/replica-path.js";
 import type { RootCheck } from "../storage/app-storage.js";
 import { JoinLoop } from "./join-loop.js";
 import { ListedSchedules } from "./listed-schedules.js";
+import { withoutShortRetention } from "./removed-retention.js";
 import {
   addedDeclarations,
   describeRootOptions,
@@ -45,9 +45,6 @@ import {
 } from "./setting-values.js";
 import { SettingsLog } from "./settings-log.js";
 import { request } from "./settings-request.js";
-
-/** A replica that lists schedules may only be restarting, or stopping just before this one. */
-const RELIST_MS = 5_000;
 
 export class ReplicaSettings implements SettingsSource {
   readonly path: string;
@@ -103,6 +100,10 @@ export class ReplicaSettings implements SettingsSource {
 
   limitsOf(values: SettingValues): RootLimits {
     return rootLimitsOf(values, this.#options);
+  }
+
+  remainderOf(values: SettingValues): SettingValues {
+    return withoutShortRetention(values, this.#options.address.kind === "postgres");
   }
 
   /** Resolves when the application's settings are known. The replica stays joined until its node ends. */
@@ -161,14 +162,6 @@ export class ReplicaSettings implements SettingsSource {
   #receive(notice: SettingsNotice): void {
     if (notice.type === "settings.wanted") this.#joins.joinAgain();
     else if (notice.type === "settings.applied") this.#apply(notice.applied);
-    else if (notice.type === "settings.kept") void this.#log.reportKept();
-    else if (notice.type === "settings.scheduleKept") void this.#reportKeptSchedules();
-  }
-
-  async #reportKeptSchedules(): Promise<void> {
-    const { signal } = this.#ended;
-    await sleep(this.#options.clock, RELIST_MS, signal);
-    if (!signal.aborted) await this.#log.reportKeptSchedules();
   }
 
   #apply(applied: AppliedSettings): void {

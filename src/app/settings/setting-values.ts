@@ -14,7 +14,7 @@ type Entry = readonly [name: string, value: unknown];
 
 const SERVICES = ["locks", "barriers", "elections", "store", "tasks", "workstreams", "schedules"] as const;
 const LEASE = "parts.services.leaseMs";
-const RUN_RETENTION = "workflows.retention";
+export const RUN_RETENTION = "workflows.retention";
 
 /** A `retention` is one setting, because leaving out one of its fields is the only way to say "for ever". */
 export function givenValues(options: ResolvedAppOptions): SettingValues {

@@ -52,6 +52,8 @@ import { StoreLongQueue } from "./store-long-queue.js";
 import { StoreSpace } from "./store-space.js";
 import { StoreSurvey } from "./store-survey.js";
 
+export const STORE_RETENTION = { endedMax: 1_000 };
+
 /** Of one transaction: well within what a store takes by default. */
 const OPERATIONS_MAX = 100;
 const BYTES_MAX = 200_000;
@@ -81,7 +83,7 @@ export function storeState(node: Endpoint): StateManager {
 }
 
 export class StoreState implements StateManager {
-  readonly retention = { endedMax: 1_000 };
+  readonly retention = STORE_RETENTION;
   readonly longQueue: StoreLongQueue;
   readonly space: StoreSpace;
   readonly #node: Endpoint;

@@ -340,7 +340,7 @@ function ungrantable({
     "schedule.run": { ...named, id: "1" },
     "schedule.list": { prefix: "", after: "", limit: 100 },
     "schedule.health": {},
-    "schedule.leftovers": { listed: [] },
+    "schedule.unlist": { listed: [] },
     "dispatcher.join": { group: "all" },
     "delivery.read": { ...named, token },
     "delivery.report": { ...named, token, tick: { id: "1", atMs: 0, isManual: true }, outcome: { type: "busy" } },
