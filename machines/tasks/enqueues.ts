@@ -3,6 +3,7 @@
  * No caller is left to reject, so a task that cannot be created is kept as a dead one.
  */
 import { NO_CREATOR } from "./backlog/contract.js";
+import { takenMessage } from "./backlog/dead-letters.js";
 import { creationMsOf, positionAt } from "./backlog/inbox-order.js";
 import { bury } from "./backlog/intake.js";
 import { type Board, weigh } from "./board.js";
@@ -27,8 +28,7 @@ export function enqueueOne(board: Board, { id: ownId, atMs, task, refusal: given
     bury(board, wish.id, rowOf(board, wish, createdMs), given?.message ?? `${refusal.message} (${refusal.code})`);
   } else if (outcome.type === "task.known" && outcome.otherType !== undefined) {
     const { idempotencyKey: _, ...withoutKey } = wish;
-    const reason = `its id or key belongs to the task ${outcome.id} of the type ${outcome.otherType}`;
-    bury(board, ownId, rowOf(board, withoutKey, createdMs), reason);
+    bury(board, ownId, rowOf(board, withoutKey, createdMs), takenMessage(outcome.id, outcome.otherType));
   }
   return null;
 }

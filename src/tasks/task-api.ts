@@ -40,7 +40,7 @@ export interface Task<Result = unknown> {
   readonly isNew: boolean;
   /** Why no registered worker can run it; null if one can. The task waits all the same. */
   readonly obstacle: string | null;
-  /** What its handler returned. @throws TaskFailedError, IdConflictError if the existing task is of another type */
+  /** What its handler returned. @throws TaskFailedError, IdConflictError if a transaction has given the id of a task of another type */
   readonly result: Promise<Result>;
 }
 
@@ -106,7 +106,11 @@ export interface Tasks {
     options?: WorkOptions,
     wait?: HostWaitOptions,
   ): Promise<TaskWorker>;
-  /** Enqueues a task of a declared type: see `task`. Resolves once the task is in the root's log. */
+  /**
+   * Enqueues a task of a declared type: see `task`. Resolves once the task is in the root's log.
+   *
+   * @throws IdConflictError if a task of another type has the `id` or the `idempotencyKey`
+   */
   create<Input, Result>(
     declared: DeclaredTask<Input, Result>,
     input: Given<Input>,

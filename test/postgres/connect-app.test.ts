@@ -97,17 +97,24 @@ async function inboxRows(schema = "fractal_tree"): Promise<number> {
 }
 
 describe("without a replica", () => {
-  it("logs a task that is dropped because its id belongs to another type", async () => {
+  it("keeps a task whose id or key belongs to another type as a dead one, which can be retried", async () => {
     await prepare("conflict");
     await using shop = await connectApp({ name: "shop", storage, schema: "conflict" });
-    await shop.tasks.create(email, "first", { id: "o-1" });
-    await shop.tasks.create(task("refund", operation<string, void>()), "second", { id: "o-1" });
-    const warnings: object[] = [];
-    const warn = (fields: object): void => void warnings.push(fields);
-    await using app = await startTills({ storage, schema: "conflict", logger: { ...logger, warn } });
-    const conflict = { event: "task.idConflict", task: "o-1", type: "refund", existing: "email" };
-    await expect.poll(() => warnings).toContainEqual(expect.objectContaining(conflict));
+    const refund = task("refund", operation<string, string>());
+    await shop.tasks.create(email, "first", { id: "o-1", idempotencyKey: "k" });
+    await shop.tasks.create(refund, "same id", { id: "o-1" });
+    await shop.tasks.create(refund, "same key", { id: "o-2", idempotencyKey: "k" });
+    await queryOnce(postgres, `select conflict.create_task('refund', '"from SQL"', '{"id": "o-1"}')`);
+    await using app = await startTills({ storage, schema: "conflict", logger: "silent" });
+    const deadIds = async () => (await app.tasks.list({ type: "refund", state: "dead" })).map(({ id }) => id);
+    const derived = expect.stringMatching(/^o-1#\d+$/);
+    await expect.poll(async () => (await deadIds()).toSorted()).toEqual([derived, derived, "o-2"]);
     expect((await app.tasks.get("o-1"))?.type).toBe("email");
+    const ids = await deadIds();
+    await app.tasks.work(refund.handler(({ input }) => input));
+    await app.tasks.redriveMany({ type: "refund" });
+    const results = await Promise.all(ids.map((id) => app.tasks.result(refund, id)));
+    expect(results.toSorted()).toEqual(["from SQL", "same id", "same key"]);
   });
 
   it("logs a task that is dead because its input is too large", async () => {

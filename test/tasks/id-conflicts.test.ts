@@ -2,24 +2,19 @@
 import { expect, test } from "vitest";
 import { operation } from "../../src/index.js";
 import { task, tasks } from "../../src/services.js";
-import { logbook } from "../tree/node/kit.js";
 import { hostedTree } from "../coordination/kit.js";
 
 test.for([{ id: "order-7" }, { idempotencyKey: "order-7" }])(
-  "with %j of another type, create deduplicates and warns, and the result rejects",
+  "with %j of another type, create rejects",
   async (same) => {
     const { world, shop, a } = await hostedTree();
-    const { lines, logger } = logbook();
-    const web = world.node({ path: "shop.web", logger });
+    const web = world.node({ path: "shop.web" });
     await world.up(web);
     await world.settle(tasks(a).work({ ship: () => "parcel" }));
     const { id, result } = await world.settle(tasks(shop).create({ type: "ship", ...same }));
-    const second = await world.settle(tasks(web).create({ type: "refund", ...same }));
-    expect(second).toMatchObject({ id, isNew: false });
     const conflict = { code: "ID_CONFLICT", id, existing: "ship", requested: "refund" };
-    expect(await world.failure(second.result)).toMatchObject(conflict);
+    expect(await world.failure(tasks(web).create({ type: "refund", ...same }))).toMatchObject(conflict);
     expect(await world.failure(tasks(web).result(task("refund", operation()), id))).toMatchObject(conflict);
-    expect(lines.filter(({ event }) => event === "task.idConflict")).toMatchObject([{ task: id, existing: "ship" }]);
     expect(await world.settle(result)).toBe("parcel");
   },
 );

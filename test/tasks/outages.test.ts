@@ -61,7 +61,7 @@ test("a task stays with its handler through outages of the root, and keeps its p
   await create({ id: "y", limit });
   await work(b);
   for (let outages = 0; outages < 3; outages += 1) await stall(shop);
-  expect([starts.length, first.task.signal.aborted]).toEqual([1, true]);
+  expect(starts).toHaveLength(1);
   expect(await explain()).toMatchObject({ state: "running", interruptions: 0 });
   await world.settle(first.task.progress("half"));
   expect(await explain()).toMatchObject({ progress: "half" });
@@ -83,18 +83,41 @@ test("a handler that throws after its lease has ended uses no attempt, and count
   expect(warnings).toContainEqual(expect.objectContaining({ event: "task.interrupted", task: "x" }));
 });
 
-test.each([true, false])(
-  "a result after a lost lease counts, with a warning if the signal was read: %s",
-  async (reads) => {
-    const { world, shop, warnings, started, stall, create } = await setUp();
-    const { result } = await create();
+test("a result after a lost lease counts if the handler has never read its signal", async () => {
+  const { world, shop, started, stall, create } = await setUp();
+  const { result } = await create();
+  const first = await started(1);
+  await stall(shop);
+  first.end(() => "whole");
+  expect(await world.settle(result)).toBe("whole");
+});
+
+test.for(["shop", "a"] as const)(
+  "a handler that returns on its signal after a stall of %s is repeated, and uses no attempt",
+  async (stalled) => {
+    const { world, started, stall, create, ...nodes } = await setUp();
+    const { result } = await create({ retry: { maxAttempts: 1 } });
     const first = await started(1);
-    await stall(shop);
-    first.end(() => reads && first.task.signal.aborted);
-    expect(await world.settle(result)).toBe(reads);
-    expect(JSON.stringify(warnings).includes("task.lateResult")).toBe(reads);
+    first.task.signal.addEventListener("abort", () => first.end(() => "half"));
+    await stall(nodes[stalled]);
+    (await started(2)).end(() => "whole");
+    expect(await world.settle(result)).toBe("whole");
   },
 );
+
+test.for([true, false])("a handler that is cut short every time ends as dead; at the abort: %s", async (isAtOnce) => {
+  const { a, starts, started, stall, explain, create } = await setUp();
+  await create({ retry: { maxAttempts: 1 } });
+  for (let count = 1; count <= 4; count += 1) {
+    const start = await started(count);
+    start.task.signal.addEventListener("abort", () => isAtOnce && start.end(() => "half"));
+    await stall(a);
+    start.end(() => "half");
+  }
+  await stall(a);
+  expect(await explain()).toMatchObject({ state: "dead", failures: [{ code: "LEASE_LOST" }] });
+  expect(starts).toHaveLength(4);
+});
 
 test.each([
   [true, "waiting"],

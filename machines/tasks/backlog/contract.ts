@@ -359,8 +359,6 @@ interface RowsRequest {
 export interface Taken {
   readonly count: number;
   readonly full: readonly number[];
-  /** The rows that created no task, because a task of the type `existing` has their id or key. */
-  readonly conflicts?: readonly (readonly [id: string, type: string, existing: string])[];
   /** The rows of the inbox whose tasks were rejected, and are dead. */
   readonly rejections?: readonly Rejection[];
 }

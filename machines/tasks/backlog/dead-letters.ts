@@ -11,6 +11,11 @@ export function notAdmittedMessage(reason: string): string {
   return NOT_ADMITTED + reason;
 }
 
+/** Returns why a task is not admitted whose id or idempotency key a task of another type has. */
+export function takenMessage(id: string, otherType: string): string {
+  return `its id or key belongs to the task ${id} of the type ${otherType}`;
+}
+
 /** Returns null for a task that was admitted once: a limit that was lowered since does not apply to it. */
 export function refuseDeadLetter(board: Board, id: string): TaskRefusal | null {
   const ending = board.end(id)?.message ?? "";

@@ -8,7 +8,7 @@ import { createLate } from "../late-arrivals.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { Position } from "../sequences.js";
 import { INBOX, NO_CREATOR, NOT_CREATED, type Rejection, type StoredRow, type Taken } from "./contract.js";
-import { notAdmittedMessage, UNREADABLE } from "./dead-letters.js";
+import { notAdmittedMessage, takenMessage, UNREADABLE } from "./dead-letters.js";
 import { placeNoneBefore } from "./inbox-order.js";
 import { laneAt, setLane } from "./lanes.js";
 import { declaredSpecOf, rowWithSpec } from "./late-declarations.js";
@@ -19,6 +19,8 @@ import { laneOf, sharedTerms } from "./window.js";
 
 /** The type of a dead letter whose row cannot be read, and has no lane that tells its type. */
 const UNKNOWN_TYPE = "unreadable";
+/** Leaves room for a suffix within the longest id. */
+const DERIVED_ID_START_MAX = 480;
 
 type Handler = (stored: StoredRow, task: Task, row: TaskRow) => boolean;
 
@@ -87,7 +89,6 @@ function wakePositionOf(board: Board, { lane, number, id, task: row }: StoredRow
 
 /** Creates the tasks of rows in the inbox, as `create` does. A task that is rejected becomes a dead letter. */
 export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
-  const conflicts: [string, string, string][] = [];
   const rejections: Rejection[] = [];
   const taken = eachRow(board, rows, (stored, { id, type, input, by, creator, ...task }, row) => {
     take(board, stored);
@@ -103,13 +104,18 @@ export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
     if (typeof wish === "string") return reject(wish);
     const outcome = createLate(board, wish, { by, creator, createdMs });
     if ("refusal" in outcome) return reject(`${outcome.refusal.message} (${outcome.refusal.code})`);
-    if (outcome.type === "task.known" && outcome.otherType !== undefined)
-      conflicts.push([outcome.id, type, outcome.otherType]);
+    if (outcome.type !== "task.known" || outcome.otherType === undefined) return true;
+    const { idempotencyKey: _, ...terms } = row[1] ?? {};
+    const reason = takenMessage(outcome.id, outcome.otherType);
+    // A key may be what is taken. The id that the caller has got then leads to the dead task.
+    const deadId = outcome.id === id ? `${id.slice(0, DERIVED_ID_START_MAX)}#${board.token()}` : id;
+    bury(board, deadId, [type, terms, by, creator, createdMs, null, input], reason);
+    rejections.push({ id: deadId, type, reason });
     return true;
   });
   for (const { id, task } of rows.slice(0, taken.count))
     if (task === null) rejections.push({ id, type: UNKNOWN_TYPE, reason: UNREADABLE });
-  return { ...taken, conflicts, rejections };
+  return { ...taken, rejections };
 }
 
 /** As `eachRow`, with a declaration that is new to a row. If that row now belongs in another lane, it moves there. */

@@ -1,12 +1,11 @@
 /** Tells operators of trouble with the backlog. */
-import { IdConflictError } from "../../base/errors.js";
 import { textOf, toError } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Node } from "../../tree/node/node.js";
 import { LogLimiter } from "../../coordination/host/log-limiter.js";
 import type { FeederPort } from "./feeder.js";
 
-export function backlogReports(node: Node): Pick<FeederPort, "failed" | "conflicted" | "rejected" | "rebuilt"> {
+export function backlogReports(node: Node): Pick<FeederPort, "failed" | "rejected" | "rebuilt"> {
   const { path } = node;
   const log = coreOf(node)?.log;
   const limiter = new LogLimiter(node.clock);
@@ -16,10 +15,6 @@ export function backlogReports(node: Node): Pick<FeederPort, "failed" | "conflic
       if (limiter.admit() === null) return;
       const message = `the backlog cannot be used, so its tasks wait: ${textOf(error)}`;
       log?.warn({ event: "backlog.unavailable", path, err: toError(error) }, message);
-    },
-    conflicted: (task, type, existing) => {
-      const { message } = new IdConflictError("task type", task, existing, type);
-      log?.warn({ event: "task.idConflict", path, task, type, existing }, message);
     },
     rejected: ({ id, type, reason }) => {
       const suppressed = rejections.admit(id);

@@ -27,15 +27,7 @@ export function logInterruption(node: Endpoint, assignment: Assignment, thrown: 
   const fields = { path: node.path, task: id, type, attempt, worker, ...(actor && { actor }), err: toError(thrown) };
   coreOf(node)?.log.warn(
     { event: "task.interrupted", ...fields },
-    `task ${id} (${type}) threw after its lease had ended, which uses no attempt: unless the storage or the network was down, keep the handler from blocking the event loop`,
-  );
-}
-
-/** The result counts, because a repeat might pay twice. A client that ends quietly at an abort may have cut it short. */
-export function logLateResult(node: Endpoint, { id, type, attempt, worker, actor }: Assignment): void {
-  coreOf(node)?.log.warn(
-    { event: "task.lateResult", path: node.path, task: id, type, attempt, worker, ...(actor && { actor }) },
-    `task ${id} (${type}) returned after a lost lease had aborted its signal, so its result may be partial: call signal.throwIfAborted() before returning to repeat it instead`,
+    `task ${id} (${type}) ended after its lease, so it runs again and uses no attempt: unless the storage or the network was down, keep the handler from blocking the event loop`,
   );
 }
 

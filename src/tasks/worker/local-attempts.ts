@@ -17,6 +17,7 @@ const OUTCOMES_MAX = 1_000;
 
 export interface LocalAttempt {
   readonly id: string;
+  readonly createdAtMs: number;
   readonly token: number;
   readonly attempt: number;
   readonly signal: AbortSignal;
@@ -38,6 +39,8 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   readonly #ends = new Map<string, AbortController>();
   /** The outcomes that no root has accepted, oldest first. */
   readonly #outcomes = new Map<string, KeptOutcome>();
+  /** How often each task's handler has returned after a lost lease had aborted its signal, oldest first. */
+  readonly #cutShort = new Map<string, number>();
 
   constructor(node: Endpoint) {
     this.#node = node;
@@ -66,6 +69,15 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   keepOutcome({ id, token, attempt }: Attempt, outcome: Outcome): void {
     const [oldest = ""] = this.#outcomes.set(id, { ...outcome, token, attempt }).keys();
     if (this.#outcomes.size > OUTCOMES_MAX) this.#outcomes.delete(oldest);
+  }
+
+  /** Records that a lost lease may have cut the handler short. Returns how often that has happened to its task here. */
+  countCutShort({ id, createdAtMs }: Attempt): number {
+    const key = `${createdAtMs} ${id}`;
+    const count = (this.#cutShort.get(key) ?? 0) + 1;
+    const [oldest = ""] = this.#cutShort.set(key, count).keys();
+    if (this.#cutShort.size > OUTCOMES_MAX) this.#cutShort.delete(oldest);
+    return count;
   }
 
   /** A later attempt gets no outcome: the root may have counted the failure, and only its answer was lost. */

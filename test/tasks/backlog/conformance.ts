@@ -117,8 +117,8 @@ export function queueConformance(start: StartQueue): void {
     expect(again.map(({ id, isNew }) => [id, isNew])).toEqual(
       [...first, ...first, unnamed].map(({ id }) => [id, false]),
     );
-    const other = await app.tasks.create({ type: "print", id: "id\u000011" });
-    await expect(other.result).rejects.toMatchObject({ code: "ID_CONFLICT" });
+    const other = app.tasks.create({ type: "print", id: "id\u000011" });
+    await expect(other).rejects.toMatchObject({ code: "ID_CONFLICT" });
     await app.tasks.work({ mail: echo });
     expect(await resultsOf(again)).toEqual([...NUMBERS, ...NUMBERS, "own"]);
     expect((await app.tasks.stats()).tasks.completed).toBe(MANY + 1);
