@@ -22,6 +22,8 @@ export interface Spawn {
 
 export interface Declarations {
   readonly contextFields: readonly string[];
+  /** Only its constant fields have real values. The others may hold placeholders. */
+  readonly initialContext: unknown;
   readonly spawns: readonly Spawn[];
 }
 
@@ -58,7 +60,7 @@ function findDeclarations(machine: AnyStateMachine): Declarations {
     for (const action of others) findSpawns(machine, action, spawnerIn());
   }
   const fields = Object.entries(initial ?? {}).filter(([, value]) => value !== undefined);
-  return { contextFields: fields.map(([name]) => name), spawns };
+  return { contextFields: fields.map(([name]) => name), initialContext: initial, spawns };
 }
 
 function findSpawns({ implementations }: AnyStateMachine, action: unknown, spawn: Spawner): void {

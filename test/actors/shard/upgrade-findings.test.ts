@@ -194,7 +194,7 @@ describe("the check", () => {
   });
 
   it.for<[string, object, object, string]>([
-    ["a new context field", { context: { a: 1 } }, { context: { a: 1, items: [] } }, "lacks the field items"],
+    ["a new computed field", { context: { a: 1 } }, { context: () => ({ at: Date.now() }) }, "lacks the field at"],
     ["a new field from the input", {}, { context: ({ input }: Spawning) => ({ by: input.name.trim() }) }, "field by"],
     ["a new child at entry", {}, entry({}), "spawns mailer"],
     ["a removed invoke", open({ invoke: { src: "mailer" } }), open({}), "no longer invoked"],
@@ -255,7 +255,8 @@ describe("the check", () => {
   });
 
   it("lists at most maxProblems warnings", async () => {
-    const report = await check(await stored(order("1", {})), order("2", { context: { a: 1, b: 2, c: 3 } }), 2);
+    const context = ({ input }: Spawning): object => ({ a: input.name, b: input.name, c: input.name });
+    const report = await check(await stored(order("1", {})), order("2", { context }), 2);
     expect(report.warnings).toHaveLength(2);
   });
 

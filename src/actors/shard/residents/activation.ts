@@ -6,10 +6,11 @@ import { DurableActor, type StepResult, toFailure } from "../../statechart/durab
 import type { Effect } from "../../statechart/durable-logic.js";
 import { withInvokeOptions } from "../../statechart/invoke-options.js";
 import { ownMisfitOf } from "../../statechart/listed-actors.js";
+import { withNewFields } from "../../statechart/new-fields.js";
 import type { Publisher } from "../../statechart/publisher.js";
 import { type ActorPath, type DecodedSnapshot, decodeSnapshot } from "../../statechart/snapshot-codec.js";
 import { StepFailure } from "../../statechart/step-failure.js";
-import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
+import type { Stored, StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
 import { isStorableName, NAME_BYTES_MAX } from "../../state/names.js";
 import type { IndexValue, StoredActor } from "../../state/state.js";
@@ -76,9 +77,13 @@ export function activate(around: Surroundings, record: ActorRecord, publisher?: 
     const misfit = ownMisfitOf(kind.machine, decoded.root);
     if (misfit !== null) return { actor: null, reason: misfitReason(kind, misfit, isOlder) };
     const actor = newActor(around, record.id, record.incarnation, publisher);
-    const root = withInvokeOptions(kind.machine, decoded.root, isOlder, actor.listedActors());
+    const shared = actor.listedActors();
+    // `migrate` may have changed the stored form in place.
+    const original = (): Stored => (isOlder ? decodeSnapshot(record.snapshot) : stored).root;
+    const filled = withNewFields(kind.machine, decoded.root, shared, original);
+    const root = withInvokeOptions(kind.machine, filled, isOlder, shared);
     const effects = actor.restore({ ...decoded, root }, record.snapshot);
-    if (!isOlder) return { actor, effects, migrated: null };
+    if (!isOlder && filled === decoded.root) return { actor, effects, migrated: null };
     const saved = actor.save();
     return { actor, effects: [...effects, ...saved.effects], migrated: steppedBy(around, saved) };
   } catch (thrown) {
