@@ -184,7 +184,7 @@ function notStored({ name: kind, version }: ActorKind, isNew: boolean): DryRunRe
     "check its name and the state's database, schema, folder or prefix; for a first deploy, list it in newKinds";
   const problems = isNew ? [] : [{ id: "", version: "", reason: `the kind ${kind} is not stored here; ${advice}` }];
   const counts = { checked: 0, migrated: 0, failed: 0 };
-  return { ok: isNew, ...counts, needsMigrateAll: false, problems, warnings: versionWarnings(version) };
+  return { ok: isNew, ...counts, problems, warnings: versionWarnings(version) };
 }
 
 function toKindInfo({ kind, hosts }: KindListing): KindInfo {

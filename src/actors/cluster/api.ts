@@ -271,8 +271,8 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
    */
   deleteMany(filter: ActorCountOptions<Machine>, options?: ActorBulkOptions): Promise<ActorBulkResult>;
   /**
-   * Migrates every unfinished actor of an older `version` to the newest version that a host runs. The timers and
-   * invocations that `migrate` adds then start for sleeping actors too.
+   * Migrates every unfinished actor of an older `version` to the newest version that a host runs. The hosts do that
+   * by themselves only for actors whose timers, invocations, state or index it changes, and stop at the first failure.
    *
    * @throws WrongStateError if `of` was given a kind that is newer than that of every host
    */

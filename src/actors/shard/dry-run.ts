@@ -1,10 +1,9 @@
 /** Checks all stored actors of a kind against a machine, as their next activation would. It writes nothing. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
 import type { AnyStateNode } from "xstate";
-import { storedWakeAtMs } from "../../../machines/actors/progress.js";
 import { shortened, textOf } from "../../base/mishaps.js";
 import type { Finding } from "../statechart/missed-transitions.js";
+import { alwaysStep } from "../statechart/new-always.js";
 import { decodeSnapshot } from "../statechart/snapshot-codec.js";
 import type { StoredSnapshot } from "../statechart/stored-snapshot.js";
 import { upgradeFindings } from "../statechart/upgrade-findings.js";
@@ -13,15 +12,16 @@ import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import type { KindStore, StoredActor } from "../state/state.js";
 import { type RejectedInput, rejectedInputs } from "./handoffs/stored-inputs.js";
+import { isFilteredOtherwise } from "./outdated-row.js";
 import {
   activate,
+  dueAlways,
   snapshotBytesMax,
-  type Stepped,
   steppedBy,
   type Surroundings,
   tooNewReason,
 } from "./residents/activation.js";
-import { type ActorRecord, fromRow } from "./steps/record.js";
+import { fromRow } from "./steps/record.js";
 
 export interface DryRunOptions {
   readonly signal?: AbortSignal | undefined;
@@ -36,17 +36,11 @@ interface Verdict {
   readonly warnings: readonly string[];
 }
 
-type FilterFields = Pick<StoredActor, "states" | "tags" | "index">;
-
 const PAGE_SIZE = 500;
-const OVERSLEEPS =
-  "migrate adds a timer or an invocation that a sleeping actor misses; call migrateAll after the deploy";
-const MISSED = "filters and bulk operations miss a sleeping actor, because its stored states, tags or index fields are";
-const STALE = `${MISSED} those of the old version; call migrateAll after the deploy`;
-const STALE_UNVERSIONED = `${MISSED} out of date; raise the machine's version, and call migrateAll after the deploy`;
+const STALE =
+  "filters and bulk operations miss a sleeping actor, because its stored states, tags or index fields are out of date; raise the machine's version";
 const FINISHED =
   "a finished actor is never migrated, so filters and bulk operations find it only by its old states, tags and index fields";
-const NEED_MIGRATION: readonly string[] = [OVERSLEEPS, STALE, STALE_UNVERSIONED];
 
 export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunOptions = {}): Promise<DryRunReport> {
   const around = { kind, bytesMax: snapshotBytesMax(kind, store.valueBytesMax), sendLocal: () => {} };
@@ -63,13 +57,11 @@ export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunO
     }
     for (const reason of new Set(verdict.warnings.map((each) => shortened(each)))) {
       const { id, count } = warnings.get(reason) ?? { id: row.id, count: 0 };
-      if (count > 0 || warnings.size < maxProblems || NEED_MIGRATION.includes(reason))
-        warnings.set(reason, { id, count: count + 1, reason });
+      if (count > 0 || warnings.size < maxProblems) warnings.set(reason, { id, count: count + 1, reason });
     }
   }
   const all = [...versionWarnings(kind.version), ...warnings.values()];
-  const needsMigrateAll = NEED_MIGRATION.some((reason) => warnings.has(reason));
-  return { ok: counts.failed === 0, ...counts, needsMigrateAll, problems, warnings: all };
+  return { ok: counts.failed === 0, ...counts, problems, warnings: all };
 }
 
 /** Warns of a version that `compareVersions` orders otherwise than its author probably expects. */
@@ -110,10 +102,11 @@ async function verdictOn(around: Surroundings, row: StoredActor): Promise<Verdic
   try {
     // Read before the trial steps of `upgradeFindings`, which change the actor.
     const current = activation.migrated ?? steppedBy(around, activation.actor.save());
+    const moves = dueAlways(around, record, activation, 0).map((path) => activation.actor.step(alwaysStep(path), 0));
+    if (moves.at(-1)?.isDone === true) return { problem: null, warnings: [] };
     const findings = upgradeFindings(kind.machine, activation.actor, decodeSnapshot(record.snapshot).root);
-    if (oversleeps(row, record, activation.migrated)) findings.push({ severity: "warning", reason: OVERSLEEPS });
-    if (isFilteredOtherwise(row, current))
-      findings.push({ severity: "warning", reason: activation.migrated === null ? STALE_UNVERSIONED : STALE });
+    if (row.version === kind.version && isFilteredOtherwise(row, current))
+      findings.push({ severity: "warning", reason: STALE });
     const verdict = verdictFrom(findings, row.version !== kind.version || kind.version === "");
     return record.handoffs.length === 0
       ? verdict
@@ -121,23 +114,6 @@ async function verdictOn(around: Surroundings, row: StoredActor): Promise<Verdic
   } catch (thrown) {
     return { problem: `the restored snapshot cannot be stored again: ${textOf(thrown)}`, warnings: [] };
   }
-}
-
-/** Whether the migrated actor has to wake before the time at which its stored row would wake it. */
-function oversleeps(row: StoredActor, record: ActorRecord, migrated: Stepped | null): boolean {
-  if (migrated === null) return false;
-  return (storedWakeAtMs({ ...record, ...migrated }, null) ?? Infinity) < (row.wakeAtMs ?? Infinity);
-}
-
-/** Whether a filter would find the actor under other states, tags or index fields than its stored row has. */
-function isFilteredOtherwise(row: StoredActor, current: FilterFields): boolean {
-  return !isDeepStrictEqual(filterFieldsOf(row), filterFieldsOf(current));
-}
-
-function filterFieldsOf({ states, tags, index }: FilterFields): unknown {
-  // The storage may not keep the sign of a zero.
-  const fields = Object.entries(index).map(([field, value]) => [field, JSON.stringify(value)] as const);
-  return [new Set(states), new Set(tags), new Map(fields)];
 }
 
 /** A finished actor is never migrated, so it keeps its states and their tags, and its index fields. */

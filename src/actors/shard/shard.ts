@@ -181,6 +181,14 @@ export class Shard {
     return this.#ask(id, type, call);
   }
 
+  /** Stores the wake time that `doneMs` gives a finished actor, and deletes the actor if that time has passed. */
+  async applyRetention(id: string): Promise<void> {
+    if (this.#closed !== null) return;
+    this.#post(id, { type: "wake" });
+    this.#post(id, { type: "amend", amend: (head) => (head.isDone ? { ...head } : head) });
+    await this.#whenCommitted([id]);
+  }
+
   /** Stores the first messages of a batch, at least one. Resolves with the highest number now stored from that source. */
   async receive(batch: MessageBatch): Promise<number> {
     if (this.#closed !== null) throw unavailable(this.#context.kind.name, null, this.#closed, "notStarted");

@@ -306,6 +306,8 @@ export interface ActorFilter {
 export interface PageQuery extends ActorFilter {
   /** Only rows with this `format`. A storage may ignore it. */
   readonly format?: string;
+  /** Leaves out the rows whose `wakeAtMs` is exactly this long after their `updatedAtMs`. */
+  readonly exceptWakeDelayMs?: number;
   /** The last id of the previous page. */
   readonly after?: string;
   readonly limit: number;

@@ -9,6 +9,7 @@ import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
 import type { DurableActor } from "./durable-actor.js";
 import { isActive } from "./invoke-options.js";
 import { childLogic, type ListedActors } from "./listed-actors.js";
+import { ALWAYS_EVENT, snapshotAt } from "./new-always.js";
 import { type ActorPath, decodeSnapshot } from "./snapshot-codec.js";
 import type { Stored, StoredChild, StoredSnapshot } from "./stored-snapshot.js";
 
@@ -39,9 +40,6 @@ interface Trigger {
   readonly isDoubtful?: boolean;
 }
 
-/** XState selects no transition for this event, and goes straight to the `always` transitions. */
-const INIT = "xstate.init";
-
 /** Returns the first missed transition, after which the actor is no longer in its stored state. */
 export function missedTransition(running: RunningMachine, actor: DurableActor): Finding | null {
   const { machine, nodes } = running;
@@ -58,7 +56,7 @@ export function missedTransition(running: RunningMachine, actor: DurableActor): 
 
 function attempt(trigger: Trigger, { path, stored }: RunningMachine, actor: DurableActor): Finding | null {
   const { event, reason, transitions, isDoubtful = false } = trigger;
-  const isAlways = event.type === INIT;
+  const isAlways = event.type === ALWAYS_EVENT;
   if (!(isAlways ? transitions.length > 0 : transitions.some(hasTarget))) return null;
   const isCertain = transitions.every(hasTarget) && transitions.some(isUnguarded);
   const severity = isDoubtful ? "warning" : isCertain ? "stuck" : "stuckIfChanged";
@@ -72,10 +70,6 @@ function attempt(trigger: Trigger, { path, stored }: RunningMachine, actor: Dura
   }
 }
 
-function snapshotAt(root: Stored, path: ActorPath): Stored | undefined {
-  return path.reduce<Stored | undefined>((parent, id) => parent?.children?.[id]?.snapshot as Stored | undefined, root);
-}
-
 function isComplete(node: AnyStateNode, active: readonly AnyStateNode[]): boolean {
   const children = active.filter(({ parent }) => parent === node);
   if (node.type !== "parallel") return children.some(({ type }) => type === "final");
@@ -85,7 +79,7 @@ function isComplete(node: AnyStateNode, active: readonly AnyStateNode[]): boolea
 function always({ nodes }: RunningMachine): Trigger[] {
   const ids = nodes.filter((node) => node.always !== undefined).map(({ id }) => id);
   const reason = `an always transition of ${ids.join(" or ")} is due, but is not tried until the next event`;
-  return [{ event: { type: INIT }, reason, transitions: nodes.flatMap((node) => node.always ?? []) }];
+  return [{ event: { type: ALWAYS_EVENT }, reason, transitions: nodes.flatMap((node) => node.always ?? []) }];
 }
 
 function completions({ nodes, stored }: RunningMachine): Trigger[] {

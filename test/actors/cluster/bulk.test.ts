@@ -200,19 +200,12 @@ describe("migrateAll", () => {
     return { ...snapshot, timers: [{ state: "payment.open", after: "500", dueAtMs: 1 }] };
   };
 
-  it("fires an added timer in sleeping actors, as check advises, and reports those that fail", async () => {
+  it("goes on where the hosts have stopped, and reports the actors that fail", async () => {
     const { cluster, client, payments, ids, deploy } = await shop(6);
     await cluster.settle(
       Promise.all([payments.send(idOf(0), { type: "move" }), payments.send(idOf(1), { type: "close" })]),
     );
     const next = paymentKind(undefined, "3", { migrate });
-    const check = async (kind: ActorKind) =>
-      (await cluster.settle(actors(client).check([kind], { state: cluster.state }))).kinds[0];
-    expect(await check(paymentKind(undefined, "2"))).toMatchObject({ needsMigrateAll: false, warnings: [] });
-    expect(await check(next)).toMatchObject({
-      needsMigrateAll: true,
-      warnings: [{ count: 4, reason: expect.stringContaining("call migrateAll") as string }],
-    });
     await expect(cluster.settle(actors(client).of(next).migrateAll())).rejects.toThrow(
       "runs version 3; deploy it first",
     );
@@ -226,7 +219,6 @@ describe("migrateAll", () => {
     expect(await ids({ state: "expired" })).toEqual([2, 3, 4, 5].map(idOf));
     expect(await cluster.settle(payments.migrateAll())).toEqual({ ...NONE, failed: 1, failures });
     expect(await cluster.settle(payments.resumeMany({ status: "paused" }))).toMatchObject({ count: 0, failed: 1 });
-    expect(await check(next)).toMatchObject({ needsMigrateAll: false });
   });
 
   it("stores an added timer that is not due, so that it fires after the actor has slept", async () => {

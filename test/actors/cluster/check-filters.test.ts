@@ -32,14 +32,14 @@ const index = () => ({ region: "north" });
 it.each([
   ["nothing", kindOf("1", "overdue", ["late"]), null],
   ["only the version", kindOf("2", "overdue", ["late"]), null],
-  ["a state", kindOf("2", "pastDue", ["late"], { migrate }), "old version; call migrateAll"],
-  ["a tag", kindOf("2", "overdue", ["unpaid"]), "old version; call migrateAll"],
-  ["the index", kindOf("2", "overdue", ["late"], { index }), "old version; call migrateAll"],
+  ["a state", kindOf("2", "pastDue", ["late"], { migrate }), null],
+  ["a tag", kindOf("2", "overdue", ["unpaid"]), null],
+  ["the index", kindOf("2", "overdue", ["late"], { index }), null],
   ["a tag without a new version", kindOf("1", "overdue", []), "raise the machine's version"],
   ["the index without a new version", kindOf("1", "overdue", ["late"], { index }), "raise the machine's version"],
-])("says whether migrateAll is needed after a change of %s", async (_, next, advice) => {
+])("says whether the version must be raised after a change of %s", async (_, next, advice) => {
   const report = await check(kindOf("1", "overdue", ["late"]), next);
-  expect(report).toMatchObject({ ok: true, needsMigrateAll: advice !== null, warnings: warningsOf(advice) });
+  expect(report).toMatchObject({ ok: true, warnings: warningsOf(advice) });
 });
 
 it.each([
@@ -49,5 +49,5 @@ it.each([
   ["the index", kindOf("2", "ended", ["over"], { isFinal: true }), "never migrated"],
 ])("says whether filters miss a finished actor after a change of %s", async (_, next, advice) => {
   const report = await check(kindOf("1", "ended", ["over"], { index, isFinal: true }), next);
-  expect(report).toMatchObject({ ok: true, needsMigrateAll: false, warnings: warningsOf(advice) });
+  expect(report).toMatchObject({ ok: true, warnings: warningsOf(advice) });
 });

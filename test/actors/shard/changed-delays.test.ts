@@ -58,7 +58,6 @@ describe.each<[string, (ms: number, version: string) => ActorKind]>([
     const changed = kindOf(ms, "2");
     expect(await dryRun(changed, await rig.store(changed))).toMatchObject({
       ok: true,
-      needsMigrateAll: false,
       warnings: [
         { count: 1, reason: expect.stringContaining(`"after 5000" of order.unpaid has become "after ${ms}"`) },
       ],

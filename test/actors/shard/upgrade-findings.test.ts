@@ -120,7 +120,7 @@ describe("a child whose logic only the kind lists", () => {
   });
 
   it.for<[string, object, object]>([
-    ["in the child office, an always", open({ always: "closed" }), {}],
+    ["in the child office, an always", open({ always: { guard: () => JSON.parse("{") } }), {}],
     ["the child office was spawned without the systemId post", open({}), { systemId: "post" }],
     ["State 'open' does not exist", nested({}), {}],
   ])("fails the check with: %s", async ([reason, config, options]) => {
@@ -141,10 +141,7 @@ describe("the check", () => {
   const holder = { entry: spawnChild("mailer", { id: "m", systemId: "post" }) };
 
   it.for<[string, object, object, string]>([
-    ["a new always", open({}), open({ always: "closed" }), "always transition of order.open"],
-    ["a new always whose guard holds", open({}), open({ always: { guard: () => true, target: "closed" } }), "always"],
     ["a new always whose guard throws", open({}), open({ always: { guard: () => JSON.parse("{") } }), "failed"],
-    ["a new always in a child", inChild({}), inChild({ always: "closed" }), "in the child kid, an always"],
     ["a state that became final", open(nested({})), open(nested(FINAL, { onDone: "closed" })), "onDone was not taken"],
     [
       "a final state whose output passes the guard",
@@ -213,6 +210,37 @@ describe("the check", () => {
     });
   });
 
+  it.for<[string, string, object]>([
+    ["without a guard", "2", { target: "closed" }],
+    ["without a guard or a new version", "1", { target: "closed" }],
+    ["whose guard holds", "2", { guard: () => true, target: "closed" }],
+  ])("passes a new always %s, which the load takes in one commit", async ([, version, always]) => {
+    let actions = 0;
+    const rig = await stored(order("1", open({})));
+    const next = order(version, open({ always: { ...always, actions: () => actions++ } }));
+    expect(await check(rig, next)).toMatchObject({ ok: true, warnings: [] });
+    rig.commits.length = 0;
+    expect((await rig.run((await rig.host(next)).get("o")))?.value).toBe("closed");
+    expect([actions, rig.commits.filter(({ actors }) => actors?.length).length]).toEqual([1, 1]);
+  });
+
+  it("passes a new always in a child, which the load takes", async () => {
+    const rig = await stored(order("1", inChild({})));
+    let actions = 0;
+    const next = order("2", inChild({ always: { target: "closed", actions: () => actions++ } }));
+    expect(await check(rig, next)).toMatchObject({ ok: true, warnings: [] });
+    await rig.run((await rig.host(next)).get("o"));
+    expect(actions).toBe(1);
+  });
+
+  it("runs no action of an always that leaves the actor in its state", async () => {
+    let actions = 0;
+    const config = open({ always: { actions: () => actions++ } });
+    const rig = await stored(order("1", open({})));
+    await rig.run((await rig.host(order("2", config))).get("o"));
+    expect(actions).toBe(0);
+  });
+
   it("names a new onDone of a child that has finished", async () => {
     const rig = await stored(order("1", open({ invoke: QUICK })));
     const { problems, warnings } = await check(rig, order("2", open({ invoke: { ...QUICK, onDone: "closed" } })));
@@ -250,7 +278,7 @@ describe("the check", () => {
     });
     expect(await check(await stored(order("1", open({}))), next)).toMatchObject({
       ok: true,
-      warnings: [{ reason: expect.stringContaining("call migrateAll after the deploy") }],
+      warnings: [],
     });
   });
 

@@ -68,7 +68,6 @@ describe("a snapshot that does not fit", () => {
       ok: false,
       checked: 1,
       migrated: 0,
-      needsMigrateAll: false,
       failed: 1,
       problems: [{ id: "o", version: "", reason }],
       warnings: [],

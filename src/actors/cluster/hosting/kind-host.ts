@@ -1,7 +1,7 @@
 /** One kind on one node: it serves the kind's operations, runs its shards, and tells `host()` whether it is admitted. */
 import type { HostConflict, HostRejection } from "../../../../machines/actors/hosts.js";
 import { ActorError } from "../../../base/errors.js";
-import { codeOf, textOf, toError } from "../../../base/mishaps.js";
+import { codeOf, shortened, textOf, toError } from "../../../base/mishaps.js";
 import { addServiceToCore } from "../../../tree/node/core/services.js";
 import { offerDirectly } from "../../../tree/node/direct/offers.js";
 import { actorOperation } from "../../directory/protocol.js";
@@ -10,6 +10,7 @@ import type { Endpoint } from "../../../tree/node/node.js";
 import { rootOf } from "../../../tree/protocol/path.js";
 import { handoffPort } from "../../handoffs/services.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
+import { versionWarnings } from "../../shard/dry-run.js";
 import { type InvocationHost, invocationHost } from "../../shard/invocations/invocation-host.js";
 import type { MessagePort, ShardLimits, ShardObserver, ShardStats } from "../../shard/ports.js";
 import { Shard } from "../../shard/shard.js";
@@ -27,7 +28,9 @@ import { PostDelivery } from "../posts/post-delivery.js";
 import type { Router } from "../calls/router.js";
 import { ShardKeeper } from "./shard-keeper.js";
 import { WaitingActors } from "./waiting-actors.js";
-import { KindWarnings } from "./kind-warnings.js";
+import { MigrationSweep } from "./migration-sweep.js";
+import { RetentionSweep } from "./retention-sweep.js";
+import { ShardSweeps } from "./shard-sweeps.js";
 
 export interface KindHostOptions {
   readonly node: Endpoint;
@@ -66,7 +69,8 @@ export class KindHost {
   readonly #invocations: InvocationHost;
   readonly #posts: PostDelivery;
   readonly #waiting: WaitingActors;
-  readonly #warnings: KindWarnings;
+  readonly #sweeps: readonly ShardSweeps[];
+  readonly #stopped = new AbortController();
   readonly #removeReadinessCheck: () => void;
   #settle: ((error?: Error) => void) | null = null;
   #lastProblem = "";
@@ -83,8 +87,8 @@ export class KindHost {
     };
     this.#posts = new PostDelivery(router.runtime.core, kind, (text) => this.#incident(text));
     this.#waiting = new WaitingActors(store, router.clock);
-    this.#warnings = new KindWarnings(router.runtime.core, kind, store);
-    this.#warnings.checkVersion();
+    this.#sweeps = this.#createSweeps();
+    this.#warnOfVersion();
     this.admitted = new Promise((resolve, reject) => (this.#settle = (error) => (error ? reject(error) : resolve())));
     this.admitted.catch(() => {});
     this.keeper = new ShardKeeper({
@@ -94,7 +98,10 @@ export class KindHost {
       leaseMs,
       start: (claim) => this.#start(claim),
       letsPromisesFinish: () => this.letsPromisesFinish,
-      listed: (hosts) => router.learn(hosts),
+      listed: (hosts) => {
+        router.learn(hosts);
+        for (const sweeps of this.#sweeps) sweeps.review();
+      },
       answered: (rejection) => this.#answered(rejection),
       failed: (error) => this.#failed(toError(error)),
       incident: (text) => this.#incident(text),
@@ -143,6 +150,7 @@ export class KindHost {
   async stop(signal?: AbortSignal): Promise<void> {
     const { router } = this.#options;
     this.#removeReadinessCheck();
+    this.#stopped.abort();
     await this.keeper.stop(signal);
     if (router.local === this.#operations) router.local = null;
     this.#withdraw();
@@ -196,8 +204,38 @@ export class KindHost {
         tooNew: (version) => this.keeper.needsVersion(claim.shard, version),
       },
     });
-    void this.#warnings.checkRetention(claim.shard);
+    for (const sweeps of this.#sweeps) sweeps.add(claim.shard, shard);
     return shard;
+  }
+
+  #createSweeps(): readonly ShardSweeps[] {
+    const { node, kind, store, router } = this.#options;
+    const { clock } = router;
+    const migration = new MigrationSweep({
+      kind,
+      store,
+      clock,
+      node,
+      otherVersions: () => this.keeper.membership.others.map(({ version }) => version),
+      stopped: (id, reason) => this.#reportStoppedMigration(id, reason),
+    });
+    const retention = new RetentionSweep(kind, store, clock);
+    return [migration, retention].map((sweep) => new ShardSweeps(sweep, clock, this.#stopped.signal));
+  }
+
+  #reportStoppedMigration(id: string, reason: string): void {
+    const { kind, router } = this.#options;
+    const { log, path } = router.runtime.core;
+    const text = `the migration of the sleeping actors of ${kind.name} has stopped at ${id}: ${shortened(reason)}; deploy a fix, or migrate the others with "fractal-tree actor migrate ${kind.name}"`;
+    log.error({ event: "actors.migrationStopped", path, kind: kind.name, id }, text);
+    this.#incident(text);
+  }
+
+  #warnOfVersion(): void {
+    const { kind, router } = this.#options;
+    const { log, path } = router.runtime.core;
+    for (const { reason } of versionWarnings(kind.version))
+      log.warn({ event: "actors.versionUnordered", path, kind: kind.name }, reason);
   }
 
   #incident(text: string): void {

@@ -6,6 +6,7 @@ import { DurableActor, type StepResult, toFailure } from "../../statechart/durab
 import type { Effect } from "../../statechart/durable-logic.js";
 import { withInvokeOptions } from "../../statechart/invoke-options.js";
 import { ownMisfitOf } from "../../statechart/listed-actors.js";
+import { machinesWithAlways, tryAlways } from "../../statechart/new-always.js";
 import { withNewFields } from "../../statechart/new-fields.js";
 import type { Publisher } from "../../statechart/publisher.js";
 import { type ActorPath, type DecodedSnapshot, decodeSnapshot } from "../../statechart/snapshot-codec.js";
@@ -30,9 +31,15 @@ export type Stepped = Pick<
   "version" | "snapshot" | "isDone" | "states" | "tags" | "index" | "timers" | "invocations"
 >;
 
-export type Activation =
-  | { readonly actor: DurableActor; readonly effects: readonly Effect[]; readonly migrated: Stepped | null }
-  | { readonly actor: null; readonly reason: string };
+export interface Activated {
+  readonly actor: DurableActor;
+  readonly effects: readonly Effect[];
+  readonly migrated: Stepped | null;
+  /** The machines of the tree in which a new `always` may be due. */
+  readonly alwaysPaths: readonly ActorPath[];
+}
+
+export type Activation = Activated | { readonly actor: null; readonly reason: string };
 
 const INDEX_FIELDS_MAX = 32;
 const NO_INDEX = {};
@@ -83,12 +90,26 @@ export function activate(around: Surroundings, record: ActorRecord, publisher?: 
     const filled = withNewFields(kind.machine, decoded.root, shared, original);
     const root = withInvokeOptions(kind.machine, filled, isOlder, shared);
     const effects = actor.restore({ ...decoded, root }, record.snapshot);
-    if (!isOlder && filled === decoded.root) return { actor, effects, migrated: null };
+    const isChanged = isOlder || filled !== decoded.root;
+    const alwaysPaths = machinesWithAlways(kind.machine, root, shared, isChanged);
+    if (!isChanged) return { actor, effects, migrated: null, alwaysPaths };
     const saved = actor.save();
-    return { actor, effects: [...effects, ...saved.effects], migrated: steppedBy(around, saved) };
+    return { actor, effects: [...effects, ...saved.effects], migrated: steppedBy(around, saved), alwaysPaths };
   } catch (thrown) {
     return { actor: null, reason: `the snapshot cannot be restored: ${textOf(thrown)}` };
   }
+}
+
+/** Returns the machines of an activated actor that a new `always` moves. It tries them on a copy. */
+export function dueAlways(
+  around: Surroundings,
+  record: ActorRecord,
+  { alwaysPaths, migrated }: Activated,
+  nowMs: number,
+): readonly ActorPath[] {
+  if (alwaysPaths.length === 0 || (record.pause !== null && record.pause.cause !== "snapshot")) return [];
+  const copy = activate(around, { ...record, ...migrated }).actor;
+  return copy === null ? [] : tryAlways(copy, alwaysPaths, nowMs);
 }
 
 function misfitReason({ settings, version }: ActorKind, misfit: string, isOlder: boolean): string {

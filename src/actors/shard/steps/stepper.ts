@@ -13,13 +13,15 @@ import { isMeta } from "../../../tree/protocol/fields.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
 import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
 import { type InvocationEntry, invocationName } from "../../statechart/durable-persist.js";
+import { alwaysStep } from "../../statechart/new-always.js";
 import { PrunedChildFailure } from "../../statechart/pruned-children.js";
 import { Publisher } from "../../statechart/publisher.js";
+import type { ActorPath } from "../../statechart/snapshot-codec.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { randomId } from "../../../base/time/clock.js";
 import type { OutgoingTask } from "../../kind/enqueue-action.js";
 import type { OutgoingMessage } from "../../kind/messenger.js";
-import { activate, newActor, type Stepped, steppedBy } from "../residents/activation.js";
+import { activate, dueAlways, newActor, type Stepped, steppedBy } from "../residents/activation.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { restoreImport } from "./import.js";
 import { enqueueCommand, ENQUEUES } from "../handoffs/handoff-commands.js";
@@ -113,7 +115,7 @@ export class Stepper {
   advance(offered?: HandoffResult): void {
     this.gap = null;
     if (this.#head === null) return;
-    this.#activate();
+    this.#activate(true);
     const wakeAtMs = Revision.nextWakeOf(this.#head, this.#context.kind.settings.doneMs);
     const nowMs = this.#context.clock.wallNow();
     const isDue = wakeAtMs !== null && wakeAtMs <= nowMs;
@@ -295,7 +297,8 @@ export class Stepper {
     }
   }
 
-  #activate(): void {
+  /** Within a step, `mayMove` is false, because the step has chosen its base already. */
+  #activate(mayMove = false): void {
     const head = this.#head;
     if (this.#actor !== null || this.#isMisfit || head === null || head.isDone) return;
     const activation = activate(this.#context, head, this.#publisher);
@@ -303,17 +306,18 @@ export class Stepper {
     const { migrated, effects } = activation;
     const wasMisfit = head.pause?.cause === "snapshot";
     const timers = activation.actor.presentTimers(head.timers);
+    const due = mayMove ? dueAlways(this.#context, head, activation, this.#timeAfter(head)) : [];
     if (migrated === null && !wasMisfit) {
       const loaded = timers === head.timers ? { effects } : { effects, record: { ...head, timers } };
-      return this.#activated(activation.actor, head, loaded);
+      return this.#activated(activation.actor, head, loaded, due);
     }
     const cause = runtimeCause(migrated === null ? "resumed" : "migrated");
     const record = this.#revise({ ...head, timers, ...migrated, pause: wasMisfit ? null : head.pause }, cause);
-    this.#activated(activation.actor, head, { record, cause, effects });
+    this.#activated(activation.actor, head, { record, cause, effects }, due);
   }
 
   /** A newer machine may have added or removed hand-offs. */
-  #activated(actor: DurableActor, head: ActorRecord, loaded: Change): void {
+  #activated(actor: DurableActor, head: ActorRecord, loaded: Change, due: readonly ActorPath[]): void {
     let change: Change;
     try {
       change = withHandoffs(this.#context, loaded, { head });
@@ -321,7 +325,18 @@ export class Stepper {
       return this.#pauseAsMisfit(head, shortened(`a task or run cannot be started: ${toFailure(thrown).message}`));
     }
     this.#actor = actor;
-    if (change.record !== undefined || change.effects?.length !== 0) this.add(change);
+    if (due.length > 0) this.#takeAlways(change, due);
+    else if (change.record !== undefined || change.effects?.length !== 0) this.add(change);
+  }
+
+  /** The steps share the commit of the migration: a later load would not know that the machine has changed. */
+  #takeAlways(loaded: Change, due: readonly ActorPath[]): void {
+    this.add({ ...loaded, isJoined: true });
+    for (const [place, path] of due.entries()) {
+      const change = runDetached(() => this.attempt(alwaysStep(path), runtimeCause("migrated")));
+      if (change instanceof StepFailure) return this.add({});
+      this.add({ ...change, isJoined: place < due.length - 1 });
+    }
   }
 
   #pauseAsMisfit(head: ActorRecord, reason: string): void {

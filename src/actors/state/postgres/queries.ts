@@ -83,6 +83,8 @@ export class KindQueries {
   #page<Row>(query: PageQuery, columns: string, wait: WaitOptions = {}): Promise<Row[]> {
     const where = new Conditions(this.#kind, query);
     if (query.format !== undefined) where.add("format = ?", toText(query.format));
+    if (query.exceptWakeDelayMs !== undefined)
+      where.add("wake_at_ms - updated_at_ms is distinct from ?::bigint", query.exceptWakeDelayMs);
     if (query.after !== undefined) where.add("id > ?", toText(query.after));
     return this.#sql.query<Row>(
       `select json_build_array(${columns})::text as json

@@ -74,8 +74,11 @@ export function tableKind(facts: KindFacts, source: ShardSource): KindStore {
 type Visit = (filter: Pick<ActorFilter, "shards">, read: (tables: Tables) => void) => Promise<void>;
 
 async function scan(visit: Visit, query: PageQuery): Promise<readonly StoredActor[]> {
-  const { after = "", limit, format } = query;
-  const isMatch = (actor: StoredActor): boolean => (format ?? actor.format) === actor.format && matches(actor, query);
+  const { after = "", limit, format, exceptWakeDelayMs } = query;
+  const isExcepted = ({ wakeAtMs, updatedAtMs }: StoredActor): boolean =>
+    wakeAtMs !== null && wakeAtMs - updatedAtMs === exceptWakeDelayMs;
+  const isMatch = (actor: StoredActor): boolean =>
+    (format ?? actor.format) === actor.format && !isExcepted(actor) && matches(actor, query);
   const page = new Smallest<readonly [string, unknown]>(limit, ([left], [right]) => compareIds(left, right));
   await visit(query, (tables) => {
     for (const pair of tables.entries(ACTORS)) {
