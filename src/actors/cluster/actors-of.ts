@@ -15,7 +15,8 @@ import type { ActorHistoryEntry } from "../kind/history.js";
 import type { MachineMessage } from "../kind/messenger.js";
 import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
-import { checkEvent, checkId, checkKey } from "../shard/checks.js";
+import { checkEvent, checkGivenKey, checkId } from "../shard/checks.js";
+import { generatedKey } from "../shard/steps/generated-key.js";
 import { encodeImport } from "../shard/steps/import.js";
 import type { ExplainExtras, ForTools } from "../shard/views.js";
 import type { ActorState } from "../state/state.js";
@@ -254,8 +255,9 @@ export class KindHandle implements ActorsOf {
     claim?: string,
   ): Promise<Value> {
     const { idempotencyKey } = options;
-    if (idempotencyKey !== undefined) checkKey(idempotencyKey);
-    const key = idempotencyKey ?? this.#client.newKey();
+    if (idempotencyKey !== undefined) checkGivenKey(idempotencyKey);
+    const timeoutMs = options.timeoutMs ?? this.#client.calls.core.options.commandTimeoutMs;
+    const key = idempotencyKey ?? generatedKey(this.#client.newKey(), timeoutMs);
     const sender = claim && fittingClaim(claim, this.#client.calls.core.maxBodyBytes() / 2 - data.length);
     return this.#call({ operation, id, key, data, sender }, options) as Promise<Value>;
   }

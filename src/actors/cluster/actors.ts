@@ -170,7 +170,7 @@ class ActorsOfNode implements Actors {
       const proxy = this.#proxy && { router: routerOf(this.#proxy.node, kind), caller: this.#proxy.caller };
       const router = new Router(kind, this.#runtime, this.#ended, proxy);
       const own = actors(this.#node) as ActorsOfNode;
-      const newKey = (): string => `~${this.#node.boot}.${(++own.#keys).toString(36)}`;
+      const newKey = (): string => `${this.#node.boot}.${(++own.#keys).toString(36)}`;
       client = { router, calls: new ActorCalls(router), watches: new Watches(router), newKey };
       this.#clients.set(kind, client);
     }

@@ -203,7 +203,8 @@ export class Committer {
 
   /** A busy shard purges once a minute. An idle one purges once an hour, and when all that it wrote has expired. */
   #expireAfter({ keys, deadLetters }: StepCommit): void {
-    this.#lastExpiryMs = Math.max(this.#lastExpiryMs, keys[0]?.expiresAtMs ?? 0, deadLetters[0]?.expiresAtMs ?? 0);
+    this.#lastExpiryMs = Math.max(this.#lastExpiryMs, deadLetters[0]?.expiresAtMs ?? 0);
+    for (const { expiresAtMs } of keys) this.#lastExpiryMs = Math.max(this.#lastExpiryMs, expiresAtMs);
     this.#expiry.setBy(wholeNowMs(this.#context) + EXPIRE_INTERVAL_MS);
   }
 

@@ -4,6 +4,7 @@ import type { HistoryChanges } from "../../state/history.js";
 import type { Commit, DeadLetter, QueueTrim, StoredActor, StoredKey, StoredMessage } from "../../state/state.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { deletionKey } from "./deletion-key.js";
+import { keptMsOf } from "./generated-key.js";
 import { historyChangesOf, historyDeletionsOf } from "../history/history-recorder.js";
 import type { EncodedMessage, Undeliverable } from "../messages/messages.js";
 import type { Numbered } from "../messages/outbox-queue.js";
@@ -46,9 +47,11 @@ export class StepCommit implements Commit {
       for (const letter of deadLetters) this.#addDeadLetter(port, letter, nowMs, Math.ceil(nowMs + deadLettersMs));
       if (owner === undefined) continue;
       if (record !== undefined) records.set(owner.id, record);
-      if (key !== undefined) this.keys.push({ id: owner.id, key, expiresAtMs: Math.ceil(nowMs + keysMs) });
-      if (key !== undefined && input?.type === "delete")
-        this.keys.push({ id: owner.id, key: deletionKey(key), expiresAtMs: Math.ceil(nowMs + keysMs) });
+      if (key !== undefined) {
+        const expiresAtMs = Math.ceil(nowMs + keptMsOf(key, keysMs));
+        this.keys.push({ id: owner.id, key, expiresAtMs });
+        if (input?.type === "delete") this.keys.push({ id: owner.id, key: deletionKey(key), expiresAtMs });
+      }
       if (input?.type === "message") this.counters.set(input.counter, input.sequence);
       if (overflow !== undefined) this.#addOverflow(owner.id, overflow);
       for (const message of messages) outgoing.push(message);
