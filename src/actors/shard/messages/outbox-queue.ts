@@ -42,6 +42,7 @@ const PAGE_BYTES_MAX = 262_144;
 const WINDOW_BYTES = 524_288;
 /** What a message takes in memory besides its data, roughly. */
 const MESSAGE_BYTES = 200;
+const MANUAL_RETRY_DELAY_MAX_MS = 86_400_000;
 const RETRY_DELAY_MAX_MS = 30_000;
 /** The id of a stored message that cannot be read. No actor has it. */
 const UNREADABLE = "";
@@ -303,7 +304,8 @@ export class OutboxQueue {
       const { retryDelayMaxMs = RETRY_DELAY_MAX_MS } = this.#options;
       // A manual clock tries ever more rarely, so that a day does not take thousands of attempts.
       const expiresAtMs = (lane.messages[0]?.sentAtMs ?? Infinity) + deliveryTimeoutMs;
-      pollAt(clock, Math.min(expiresAtMs, clock.wallNow() + exponentialDelayMs(50, deliveryTimeoutMs, lane.failures)));
+      const delayMs = exponentialDelayMs(50, MANUAL_RETRY_DELAY_MAX_MS, lane.failures);
+      pollAt(clock, Math.min(expiresAtMs, clock.wallNow() + delayMs));
       await pollPause(clock, exponentialDelayMs(50, retryDelayMaxMs, lane.failures) * (1 - random() / 4), signal);
     }
   }
