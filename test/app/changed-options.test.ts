@@ -40,7 +40,7 @@ it.each([
 });
 
 it.each(["a folder", "PostgreSQL"] as const)(
-  "on %s, warns of actors that finished before doneMs was set",
+  "on %s, deletes the actors that finished before doneMs was set",
   async (storage) => {
     const shop = await shopOn(storage);
     await using first = await deploy({ ...shop, actors: [order] });
@@ -49,22 +49,9 @@ it.each(["a folder", "PostgreSQL"] as const)(
     expect(await first.orders.delete("c")).toBe(true);
     await first.app.stop();
     await using second = await deploy({ ...shop, actors: [actorKind("order", machine, { retention: { doneMs: 1 } })] });
-    const message = expect.stringContaining("actor delete order --all --status done --updated-before 2");
-    await eventually(() => expect(second.logged("actors.retentionMissed")).toMatchObject([{ message }]));
+    await eventually(async () => expect(await second.orders.list()).toEqual([]));
   },
 );
-
-it("does not warn of actors that finished under doneMs", async () => {
-  const actors = [actorKind("order", machine, { retention: { doneMs: 3_600_000 } })];
-  const shop = { ...(await shopOn("a folder")), actors };
-  await using first = await deploy(shop);
-  await first.orders.create("a");
-  await first.orders.send("a", { type: "end" });
-  await first.app.stop();
-  await using second = await deploy(shop);
-  await second.orders.get("a");
-  expect(second.logged("actors.retentionMissed")).toEqual([]);
-});
 
 const nextOf = async ({ app }: { app: App }) => (await app.schedules.get("nightly"))?.nextMs;
 

@@ -1,6 +1,7 @@
 /** An application whose root has sites as children. */
 import { expect, it } from "vitest";
 import { actors } from "../../src/actors/cluster/actors.js";
+import { memoryActors } from "../../src/actors/state/memory.js";
 import { startApp } from "../../src/app.js";
 import { stores } from "../../src/coordination/store/store.js";
 import { createNode, type Node } from "../../src/index.js";
@@ -144,7 +145,7 @@ it.each([true, false])("points to the guide if actors lack their root, with auto
   await nodes.run();
   const wait = { timeoutMs: 30_000 };
   const attempts = [
-    actors(site).host([counter], wait),
+    actors(site).host([counter], { state: memoryActors(), ...wait }),
     actors(site).of(counter).create("c", wait),
     actors(site).kinds(wait),
   ];

@@ -1,7 +1,7 @@
 /** `fractal-tree actor` and `machine` against a tree on a real server. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { assign, createMachine, fromCallback, fromPromise } from "xstate";
-import { actorKind, actors, sendToActor } from "../../src/actors.js";
+import { actorKind, actors, sendToActor, memoryActors } from "../../src/actors.js";
 import { createNode, type Node, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { replayCrash } from "../../src/testing/index.js";
@@ -73,7 +73,7 @@ beforeAll(async () => {
   shop = createNode({ path: "shop", transport, revealPayloads: true, children: [{ id: "till", machine }] });
   await shop.start();
   await shop.until("SYNCHRONIZED", WAIT);
-  await actors(shop).host([order, parcel]);
+  await actors(shop).host([order, parcel], { state: memoryActors() });
 });
 afterAll(async () => {
   await shop.stop();

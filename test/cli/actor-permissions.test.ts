@@ -1,7 +1,7 @@
 /** The `actor` commands with the NATS permissions that the manual prescribes. */
 import { expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, actors } from "../../src/actors.js";
+import { actorKind, actors, memoryActors } from "../../src/actors.js";
 import { createNode } from "../../src/index.js";
 import { clientPermissions, connectNats } from "../../src/nats.js";
 import { startNatsServer } from "../support/nats-server.js";
@@ -20,7 +20,7 @@ it("calls an actor's host without the permissions for direct routes", async () =
   await using root = createNode({ path: "shop", transport });
   await using host = createNode({ path: "shop.host", transport });
   await Promise.all([root.start(), host.start()]);
-  await actors(host).host([actorKind("order", createMachine({}))]);
+  await actors(host).host([actorKind("order", createMachine({}))], { state: memoryActors() });
   await actors(root).of("order").create("o-1");
   const flags = ["--tree", "shop", "--servers", server.url, "--user", "cli"];
   const run = await runCli(["actor", "send", "order", "o-1", "pay", ...flags], { env: { NATS_PASSWORD: "c" } });

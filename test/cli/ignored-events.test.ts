@@ -2,7 +2,7 @@
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { assign, createMachine, setup } from "xstate";
-import { actorKind, actors } from "../../src/actors.js";
+import { actorKind, actors, memoryActors } from "../../src/actors.js";
 import { liveActors } from "../../src/actors/live/live.js";
 import { liveKind, sendToActor } from "../../src/app.js";
 import { createNode, machineAt, type Node, sendToNode } from "../../src/index.js";
@@ -57,7 +57,7 @@ beforeAll(async () => {
   transports = [first, second];
   await root.start();
   await hall.start();
-  await actors(hall).host([hatch, bolt, guest, napper]);
+  await actors(hall).host([hatch, bolt, guest, napper], { state: memoryActors() });
   await liveActors(hall).of(gate).start("1");
   for (const kind of [hatch, bolt, guest, napper]) await actors(hall).of(kind.name).create("1");
   await actors(hall).of("guest").send("1", { type: "visit" });

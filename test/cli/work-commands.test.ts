@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, actors, fromTask, fromWorkflow } from "../../src/actors.js";
+import { actorKind, actors, fromTask, fromWorkflow, memoryActors } from "../../src/actors.js";
 import { createNode, HandlerError, memoryLog, type Node, operation, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { hosting, schedules, task, tasks, workstreams } from "../../src/services.js";
@@ -176,7 +176,7 @@ test("task and run show what an actor has given up, and retry it only with --for
   };
   const kind = actorKind("order", createMachine({ initial: "mailing", states }));
   broken.add("mail").add("refund");
-  await actors(shop).host([kind]);
+  await actors(shop).host([kind], { state: memoryActors() });
   await actors(shop).of(kind).create("o-1");
   await expect.poll(() => flows.list({ name: "refunding" })).toMatchObject([{ isAwaited: false }]);
   broken.clear();

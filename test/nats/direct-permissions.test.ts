@@ -1,7 +1,7 @@
 /** Direct routes on a server where each process has the generated permissions and no others. */
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, actors } from "../../src/actors.js";
+import { actorKind, actors, memoryActors } from "../../src/actors.js";
 import { memberPath, pool } from "../../src/index.js";
 import { clientPermissions, natsPermissions } from "../../src/nats.js";
 import { offerDirectly } from "../../src/tree/node/direct/offers.js";
@@ -73,7 +73,7 @@ describe("with the generated permissions", () => {
     const { stage, member } = await startPool();
     const host = user === "member" ? member : await stage.client(user, { user });
     const lamp = actorKind("lamp", createMachine({ initial: "on", states: { on: { on: { touch: "on" } } } }));
-    await actors(host).host([lamp]);
+    await actors(host).host([lamp], { state: memoryActors() });
     const gateway = await stage.client("gateway", { user: "gateway" });
     const lamps = actors(gateway).of(lamp);
     await lamps.create("a");

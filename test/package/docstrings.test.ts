@@ -24,7 +24,7 @@ import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, varia
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { parseTemplate, schedules, snooze, task, taskFailureOf, workstreams } from "fractal-tree/services";
 import { backupLog, type Log, restoreLog, restoreLogs } from "fractal-tree";
-import { actorKind, actorLogNames, actors, fromTask, fromWorkflow, logActors, postgresActors } from "fractal-tree/actors";
+import { actorKind, actorLogNames, actors, fromTask, fromWorkflow, logActors, memoryActors, postgresActors } from "fractal-tree/actors";
 import { connectApp, enqueueTask, linkTasks, sharedApp, startApp } from "fractal-tree/app";
 import { postgresBacklog, postgresLog, postgresTransport } from "fractal-tree/postgres";
 import { replayCrash, runningTask, SkippingClock, testApp } from "fractal-tree/testing";

@@ -39,7 +39,7 @@ const byEndpoint = new WeakMap<Endpoint, Actors>();
  * ```ts
  * const { createMachine } = await import("xstate");
  * const door = actorKind("door", createMachine({ initial: "shut", states: { shut: { on: { open: "open" } }, open: {} } }));
- * await actors(node).host([door]);
+ * await actors(node).host([door], { state: memoryActors() });
  * await actors(node).of(door).create("front");
  * const { value } = await actors(node).of(door).send("front", { type: "open" });
  * ```
@@ -102,7 +102,7 @@ class ActorsOfNode implements Actors {
     };
   }
 
-  async host(kinds: readonly ActorKind[], options: ActorHostOptions = {}): Promise<ActorHost> {
+  async host(kinds: readonly ActorKind[], options: ActorHostOptions = {} as ActorHostOptions): Promise<ActorHost> {
     this.#ended.throwIfAborted();
     const port = { node: this.#node, runtime: this.#runtime, ended: this.#ended };
     this.#hosts ??= new Hosts({ ...port, routerOf: (kind) => this.#clientOf(kind).router });

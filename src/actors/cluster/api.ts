@@ -30,7 +30,7 @@ export interface Actors {
    *
    * @throws ActorError (`ACTOR_HOST_CONFLICT`), InvalidOptionError, WaitTimeoutError
    */
-  host(kinds: readonly ActorKind[], options?: ActorHostOptions): Promise<ActorHost>;
+  host(kinds: readonly ActorKind[], options: ActorHostOptions): Promise<ActorHost>;
   /** Returns the actors of a kind, wherever they are hosted. Given a name instead of a kind, they are untyped. */
   of<Machine extends AnyStateMachine = AnyStateMachine>(
     kind: ActorKind<Machine> | string,

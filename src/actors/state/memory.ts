@@ -2,6 +2,7 @@
 import { LogTables } from "../../../machines/log/log-tables.js";
 import type { Tables } from "../../../machines/state/log-machine.js";
 import { TermOverError } from "../../base/errors.js";
+import { known, record } from "../../base/option-checks.js";
 import type { Decided } from "../../log/decisions.js";
 import { assertToken } from "../../tree/protocol/path.js";
 import { randomId } from "../../base/time/clock.js";
@@ -18,8 +19,15 @@ export interface MemoryActorsOptions {
 /** About what fits into a record of a log, so that actors that work in memory also work there. */
 const VALUE_BYTES_MAX = 1_000_000;
 
-/** Keeps actors in memory until the process ends. Hosts that are given the same object share its actors. */
-export function memoryActors({ shards = 1 }: MemoryActorsOptions = {}): ActorState {
+/**
+ * Keeps actors in memory, for tests. They are lost when the process ends. Hosts that are given the same object share its
+ * actors.
+ *
+ * @throws InvalidOptionError
+ */
+export function memoryActors(given: MemoryActorsOptions = {}): ActorState {
+  known("options", record("options", given), ["shards"]);
+  const { shards = 1 } = given;
   shardCount(shards);
   const kinds = new Map<string, KindStore>();
   const claims = new Set<MemoryClaim>();

@@ -6,6 +6,7 @@
 import { actors } from "../../actors/cluster/actors.js";
 import type { Actors } from "../../actors/cluster/api.js";
 import { usesHandlers } from "../../actors/handoffs/services.js";
+import { memoryActors } from "../../actors/state/memory.js";
 import type { LiveActors } from "../../actors/live/api.js";
 import { hostsLiveActors, liveActors } from "../../actors/live/live.js";
 import { outboxOf } from "../../actors/live/outbox.js";
@@ -274,8 +275,8 @@ export class Replica implements App {
   async #hostActors(signal: AbortSignal): Promise<void> {
     const { parts } = this.#options;
     const { kinds } = this.#settings;
-    const state = this.#storage.actors;
-    if (kinds.length > 0) await this.actors.host(kinds, { ...parts.actors, ...(state && { state }), signal });
+    if (kinds.length === 0) return;
+    await this.actors.host(kinds, { ...parts.actors, state: this.#storage.actors ?? memoryActors(), signal });
   }
 
   async #runWorkflows(signal: AbortSignal): Promise<void> {

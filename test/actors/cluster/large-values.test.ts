@@ -1,7 +1,7 @@
 /** Calls, watches and queries whose answers exceed one message, and bursts that exceed a reader's buffer. */
 import { describe, expect, it, onTestFinished } from "vitest";
 import { assign, createMachine, emit } from "xstate";
-import { actorKind, actors, sendToActor } from "../../../src/actors.js";
+import { actorKind, actors, sendToActor, memoryActors } from "../../../src/actors.js";
 import { createClient, createNode, memoryTransport, nodeOperations } from "../../../src/index.js";
 import { Cluster, listKind, range } from "./kit.js";
 
@@ -23,7 +23,7 @@ async function shop(maxPayloadBytes = MESSAGE_BYTES) {
   await node.start();
   const client = createClient({ root: "shop", name: "api", transport });
   onTestFinished(() => client.stop().then(() => node.stop()));
-  await actors(node).host([counter]);
+  await actors(node).host([counter], { state: memoryActors() });
   return { local: actors(node).of(counter), remote: actors(client).of(counter) };
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { assign, createMachine, fromPromise, setup } from "xstate";
-import { actorKind, actors, logActors, sendToActor } from "../../../src/actors.js";
+import { actorKind, actors, logActors, sendToActor, memoryActors } from "../../../src/actors.js";
 import { sleep } from "../../../src/base/async/sleep.js";
 import { createNode, memoryLog, memoryTransport, nodeOperations, type PassingCall } from "../../../src/index.js";
 import { NODE_DEFAULTS } from "../../../src/tree/node/options/defaults.js";
@@ -9,7 +9,7 @@ import { Cluster, listKind, listMachine, range } from "./kit.js";
 
 async function oneHost(options: ConstructorParameters<typeof Cluster>[0] = {}) {
   const cluster = new Cluster({ isHosting: false, ...options });
-  const node = await cluster.host("a", [listKind], {});
+  const node = await cluster.host("a", [listKind], { state: memoryActors() });
   const client = cluster.client();
   return { cluster, node, client, lists: actors(client).of(listKind) };
 }
@@ -33,7 +33,7 @@ describe("a host with state in memory", () => {
     const node = createNode({ path: "shop", transport: memoryTransport({ clock }), clock });
     const run = async (): Promise<unknown> => {
       await node.start();
-      await actors(node).host([listKind]);
+      await actors(node).host([listKind], { state: memoryActors() });
       const lists = actors(node).of(listKind);
       await lists.create("x");
       await lists.send("x", { type: "close" });
@@ -50,10 +50,10 @@ describe("a host with state in memory", () => {
   it("may be a client, or a node that has not started yet", async () => {
     const cluster = new Cluster({ isHosting: false });
     const other = actorKind("other", listMachine);
-    await cluster.settle(actors(cluster.client("worker")).host([other]));
+    await cluster.settle(actors(cluster.client("worker")).host([other], { state: memoryActors() }));
     cluster.world.process("a", (here) => {
       const node = createNode({ path: "shop.a", ...here });
-      node.onStart("actors", () => actors(node).host([listKind]));
+      node.onStart("actors", () => actors(node).host([listKind], { state: memoryActors() }));
       return node;
     });
     const caller = actors(cluster.client());
@@ -64,10 +64,10 @@ describe("a host with state in memory", () => {
   it("rejects a second host, and takes one once the first has died", async () => {
     const { cluster, node, lists } = await oneHost();
     const conflict = { code: "ACTOR_HOST_CONFLICT", message: expect.stringMatching(/shop\.a hosts it already/) };
-    await expect(cluster.host("b", [listKind], {})).rejects.toMatchObject(conflict);
-    await expect(actors(node).host([listKind])).rejects.toMatchObject(conflict);
+    await expect(cluster.host("b", [listKind], { state: memoryActors() })).rejects.toMatchObject(conflict);
+    await expect(actors(node).host([listKind], { state: memoryActors() })).rejects.toMatchObject(conflict);
     cluster.world.kill("a");
-    await cluster.settle(actors(cluster.world.node("b")).host([listKind]));
+    await cluster.settle(actors(cluster.world.node("b")).host([listKind], { state: memoryActors() }));
     await cluster.settle(lists.create("x"));
     expect((await cluster.settle(lists.explain("x"))).host).toBe("shop.b");
   });
@@ -88,7 +88,7 @@ describe("a host with state in memory", () => {
       await using middle = createNode({ path: "shop.a", ...here });
       await using node = createNode({ path: "shop.a.b", ...here });
       await Promise.all([first.start(), middle.start(), node.start()]);
-      await actors(node).host([listKind]);
+      await actors(node).host([listKind], { state: memoryActors() });
       await actors(first).of(listKind).create("x");
       await first.stop();
       await using second = createNode({ path: "shop", ...here });
@@ -108,7 +108,7 @@ describe("a host with state in memory", () => {
       return (await actors(node).of(listKind).create("x")).revision;
     };
     const node = cluster.node("a", { commands: { slow } });
-    await cluster.settle(actors(node).host([listKind]));
+    await cluster.settle(actors(node).host([listKind], { state: memoryActors() }));
     await cluster.settle(node.until("SYNCHRONIZED"));
     const answer = cluster.root.command("a", "slow");
     await cluster.world.run(100);
@@ -215,7 +215,7 @@ describe("calls", () => {
       );
       cluster.world.clock.setTimeout(() => cluster.world.network.heal(), 3_000);
     };
-    await cluster.host("a", [picky], { observer });
+    await cluster.host("a", [picky], { state: memoryActors(), observer });
     const handle = actors(cluster.client()).of(picky);
     void handle.create("x");
     const sends = ["early", "late"].map((type) => handle.send("x", { type }));
@@ -308,9 +308,11 @@ describe("bad input", () => {
       lists.send("x", { type: "close" }, { commandId: "k" } as never),
       lists.list({ limit: 0 }),
       lists.until("x", 7 as never),
-      actors(node).host([]),
-      actors(node).host([listMachine as never]),
-      actors(node).host([listKind], { leaseMs: 10 }),
+      actors(node).host([], { state: memoryActors() }),
+      actors(node).host([listMachine as never], { state: memoryActors() }),
+      actors(node).host([listKind], { state: memoryActors(), leaseMs: 10 }),
+      actors(node).host([listKind], undefined as never),
+      actors(node).host([listKind], {} as never),
     ];
     for (const result of await Promise.allSettled(invalid)) {
       expect(result).toMatchObject({ reason: { code: "INVALID_OPTION" } });

@@ -39,7 +39,7 @@ function chatKind(speakers: Map<string, Speaker>) {
   return actorKind("chat", machine);
 }
 
-async function chat(limits: ActorHostOptions = {}, options: ClusterOptions = {}) {
+async function chat(limits: Omit<ActorHostOptions, "state"> = {}, options: ClusterOptions = {}) {
   const cluster = new Cluster(options);
   const speakers = new Map<string, Speaker>();
   const kind = chatKind(speakers);

@@ -1,7 +1,7 @@
 /** Tasks and runs that their actor no longer waits for, and what an actor says of those that it does wait for. */
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { type AnyActorLogic, createMachine } from "xstate";
-import { actorKind, actors, fromTask, fromWorkflow } from "../../../src/actors.js";
+import { actorKind, actors, fromTask, fromWorkflow, memoryActors } from "../../../src/actors.js";
 import { TaskChannel } from "../../../src/actors/handoffs/task-channel.js";
 import { WorkflowChannel } from "../../../src/actors/handoffs/workflow-channel.js";
 import { sleep } from "../../../src/base/async/sleep.js";
@@ -82,7 +82,7 @@ async function startShop({ hasWorker = true } = {}) {
   if (hasWorker) await cluster.settle(queue.work(charge.handler(perform("charge"))));
   if (hasWorker) await cluster.settle(workSteps(node, executors));
   const kind = orderKind();
-  await cluster.settle(actors(node).host([kind]));
+  await cluster.settle(actors(node).host([kind], { state: memoryActors() }));
   const orders = actors(node).of(kind);
   const settle = <Value>(promise: Promise<Value>): Promise<Value> => cluster.settle(promise);
   const pass = (ms: number) => cluster.world.run(ms);

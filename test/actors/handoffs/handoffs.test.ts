@@ -2,7 +2,7 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { assign, createActor, createMachine, type InputFrom, type OutputFrom, setup } from "xstate";
 import { z } from "zod";
-import { type ActorHostOptions, actorKind, actors, fromTask, fromWorkflow } from "../../../src/actors.js";
+import { type ActorHostOptions, actorKind, actors, fromTask, fromWorkflow, memoryActors } from "../../../src/actors.js";
 import { HandlerError, operation } from "../../../src/index.js";
 import { task, taskFailureOf, tasks } from "../../../src/services.js";
 import { testActor } from "../../../src/testing/index.js";
@@ -44,7 +44,7 @@ function orderKind(describeError: (error: unknown) => unknown) {
   return actorKind("order", machine, { idleMs: 10, retry: { maxAttempts: 1 } });
 }
 
-async function startShop(options: ActorHostOptions = {}) {
+async function startShop(options: Omit<ActorHostOptions, "state"> = {}) {
   const cluster = new Cluster();
   const node = cluster.node("a");
   await cluster.settle(node.until("SYNCHRONIZED"));
@@ -52,7 +52,7 @@ async function startShop(options: ActorHostOptions = {}) {
   const kind = orderKind(
     (error) => taskFailureOf(charge, error) ?? flows.of(shipping).failureOf(error) ?? String(error),
   );
-  const host = await cluster.settle(actors(node).host([kind], options));
+  const host = await cluster.settle(actors(node).host([kind], { state: memoryActors(), ...options }));
   const orders = actors(node).of(kind);
   const state = { isFixed: false, calls: [] as string[] };
   const handler = charge.handler(

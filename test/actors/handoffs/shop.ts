@@ -83,7 +83,7 @@ function orderKind(options: ActorKindOptions, isBroken: () => boolean) {
 
 export interface ShopOptions {
   readonly kind?: ActorKindOptions;
-  readonly host?: ActorHostOptions;
+  readonly host?: Omit<ActorHostOptions, "state">;
   readonly tasks?: NonNullable<Parameters<typeof hosting>[1]>["tasks"];
 }
 

@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { assign, createMachine } from "xstate";
-import { actorKind, actors } from "../../../src/actors.js";
+import { actorKind, actors, memoryActors } from "../../../src/actors.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind } from "../../../src/app.js";
 import { createNode, machineAt, type StartContext } from "../../../src/index.js";
@@ -101,7 +101,7 @@ test("a live actor that has crashed and a paused durable actor offer their repor
   await expect.poll(litStates).toEqual(["waiting"]);
   await expectDownloadToReplay();
 
-  await actors(host).host([actorKind("till", till, { retry: { maxAttempts: 1 } })]);
+  await actors(host).host([actorKind("till", till, { retry: { maxAttempts: 1 } })], { state: memoryActors() });
   await actors(stage.client).of("till").send("t-1", { type: "wait" }, { create: {} });
   await stage.open("actor/t-1?kind=till");
   await stage.sees("the basket is empty");

@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, inject, onTestFinished, test } from "vitest";
-import { actorKind, actors } from "../../../src/actors.js";
+import { actorKind, actors, memoryActors } from "../../../src/actors.js";
 import { liveKind } from "../../../src/actors/live/declare-kind.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { createNode, machineAt } from "../../../src/index.js";
@@ -59,7 +59,7 @@ async function stage() {
   };
   await club.start();
   const fans = liveActors(club).of(liveKind("fan", playerMachine("f", file)));
-  await actors(club).host([actorKind("book", playerMachine("b", file))]);
+  await actors(club).host([actorKind("book", playerMachine("b", file))], { state: memoryActors() });
   await actors(club).of("book").create("1");
   const west = await startWest();
   const where = ["--tree", "club", "--servers", `nats://127.0.0.1:${proxy.port}`, "--inspector-url", receiver.url];

@@ -2,7 +2,7 @@
 import type { Page } from "playwright-core";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, actors } from "../../../src/actors.js";
+import { actorKind, actors, memoryActors } from "../../../src/actors.js";
 import { serveInspector } from "../../../src/dashboard.js";
 import type { InspectionEvent } from "../../../src/operations/dashboard/inspector/actors.js";
 import { createNode, machineAt, memoryTransport } from "../../../src/index.js";
@@ -72,7 +72,7 @@ test("the command shows the nodes of another process, their messages and a resta
 });
 
 test("--actor shows only the chosen durable actors, and names one that does not exist yet", async () => {
-  await actors(stage.node("shop.catalog")).host([actorKind("order", order)]);
+  await actors(stage.node("shop.catalog")).host([actorKind("order", order)], { state: memoryActors() });
   const orders = actors(stage.client).of<typeof order>("order");
   for (const id of ["eu/1", "eu/2"]) await orders.create(id, { id });
   const page = await open((await startInspect("--actor", "order/eu/2", "--actor", "order/eu/3")).url);
@@ -100,7 +100,7 @@ test("users' machines appear as actors with their own charts, as nodes and as du
   const children = [{ id: "sorter", machine: sorter }];
   await using shop = createNode({ path: "shop", transport: memoryTransport(), children, revealPayloads: true });
   await shop.start();
-  await actors(shop).host([actorKind("order", order)]);
+  await actors(shop).host([actorKind("order", order)], { state: memoryActors() });
   const orders = actors(shop).of<typeof order>("order");
   await orders.create("o-1", { id: "o-1" });
   const payloads = { hide: ["password"] };

@@ -1,7 +1,7 @@
 /** The sequence diagram of users' machines in a real browser, and what the pages say of an event that had no effect. */
 import { beforeAll, expect, test } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, actors } from "../../../src/actors.js";
+import { actorKind, actors, memoryActors } from "../../../src/actors.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind, sendToActor } from "../../../src/app.js";
 import { type Clock, createNode, machineAt, type Node, sendToNode, type StartContext } from "../../../src/index.js";
@@ -73,7 +73,7 @@ beforeAll(async () => {
   const children = Object.entries({ waiter, kitchen, oven }).map(([id, machine]) => ({ id, machine }));
   const supervision = { childIntensity: 1, cooldownMs: 600_000, backoff: { baseMs: 20 } };
   const bar = await startSupervisor("bar", { children, supervision, revealPayloads: true });
-  await actors(bar).host([bills]);
+  await actors(bar).host([bills], { state: memoryActors() });
   await actors(bar).of(bills).create("b 1");
   await liveActors(bar).of(tables).start("t/1");
   await send(WAITER, "order");

@@ -21,7 +21,9 @@ beforeAll(async () => {
     createNode({ ...PATIENT, path, transport, machine: sorter, revealPayloads: true });
   await shipping.startChild({ id: "sorter-1", start });
   for (const id of ["sorter-2", "sorter-3"]) await shipping.startChild({ id, machine: sorter });
-  await actors(stage.node("shop.orders.eu-1")).host([actorKind("order", order, { retry: { maxAttempts: 1 } })]);
+  await actors(stage.node("shop.orders.eu-1")).host([actorKind("order", order, { retry: { maxAttempts: 1 } })], {
+    state: memoryActors(),
+  });
   const orders = actors(stage.client).of<typeof order>("order");
   const ids = Array.from({ length: 30 }, (_, place) => `o-${10 + place}`);
   unprintable.add("o-10");
@@ -164,7 +166,7 @@ test("a paused actor says why, and is resumed", async () => {
 
 test("an actor shows the messages that it cannot deliver", async () => {
   const kind = actorKind("cart", createMachine({ entry: sendToActor("stock", "A1", { type: "take" }) }));
-  await actors(stage.node("shop.orders.eu-2")).host([kind]);
+  await actors(stage.node("shop.orders.eu-2")).host([kind], { state: memoryActors() });
   await actors(stage.client).of(kind).create("c-1");
   await stage.open("actor/c-1?kind=cart");
   await stage.sees(/stock\s+1\s+\S/, "Undelivered messages");
@@ -173,7 +175,7 @@ test("an actor shows the messages that it cannot deliver", async () => {
 
 test("an actor's history is stepped through on its statechart, and follows the rule for payloads", async () => {
   const kind = actorKind("audited", order, { history: {} });
-  await actors(stage.node("shop.orders.eu-2")).host([kind]);
+  await actors(stage.node("shop.orders.eu-2")).host([kind], { state: memoryActors() });
   const orders = actors(stage.client).of("audited");
   await orders.create("a-1", { id: "a-1" });
   await Promise.all(Array.from({ length: 24 }, () => orders.send("a-1", { type: "<b>note</b>" })));
@@ -273,7 +275,7 @@ test("an actor links to its task and its run, and they link back", async () => {
   const poster = actorKind("poster", createMachine({ invoke: [{ src: print }, { src: dry }] }));
   const node = stage.node("shop.orders");
   const flows = workflows(node);
-  await actors(node).host([poster]);
+  await actors(node).host([poster], { state: memoryActors() });
   await actors(node).of(poster).create("<p/1>");
   const ids = (await actors(node).of(poster).explain("<p/1>")).invocations.map(({ handoff }) => handoff?.id ?? "");
   await expect.poll(() => flows.list({ name: "dry" })).toHaveLength(1);

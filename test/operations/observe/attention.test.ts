@@ -1,7 +1,7 @@
 /** The checks of an application's overview. */
 import { expect, test, vi } from "vitest";
 import { createMachine, setup } from "xstate";
-import { actors } from "../../../src/actors.js";
+import { actors, memoryActors } from "../../../src/actors.js";
 import {
   actorKind,
   type App,
@@ -223,7 +223,7 @@ test("the count of dead tasks is that of their list, also while the list is kept
 
 test("a schedule and a kind that have lost their only node are listed", async () => {
   const { world, a, b } = await hostedTree();
-  await world.settle(actors(a).host([actorKind("cart", createMachine({}))]));
+  await world.settle(actors(a).host([actorKind("cart", createMachine({}))], { state: memoryActors() }));
   await world.settle(workflows(a).define({ name: "bill", steps: [{ id: "wait", signal: "go" }] }));
   await world.settle(schedules(a, { workflows: workflows(a) }).declare("bill", { everyMs: DAY_MS, workflow: "bill" }));
   await world.settle(a.stop());

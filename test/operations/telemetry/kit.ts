@@ -1,6 +1,6 @@
 /** A root that hosts services and two leaves, all with the same telemetry, in virtual time. */
 import { createMachine } from "xstate";
-import { actorKind, actors } from "../../../src/actors.js";
+import { actorKind, actors, memoryActors } from "../../../src/actors.js";
 import { machineAt, memoryLog, type Telemetry } from "../../../src/index.js";
 import { hosting } from "../../../src/services.js";
 import { World, type WorldNodeOptions } from "../../tree/node/kit.js";
@@ -29,7 +29,7 @@ const door = actorKind("door", doorMachine);
 export async function openDoors({ world, shop, a }: Awaited<ReturnType<typeof measuredTree>>): Promise<void> {
   await world.settle(shop.startChild({ id: "door", machine: doorMachine }));
   await world.settle(machineAt(shop, "shop.door").send({ type: "open" }));
-  await world.settle(actors(a).host([door]));
+  await world.settle(actors(a).host([door], { state: memoryActors() }));
   await world.settle(actors(shop).of(door).create("front"));
   await world.settle(actors(shop).of(door).send("front", { type: "open" }));
   await world.run(1_000);

@@ -8,7 +8,7 @@ import {
 } from "@opentelemetry/sdk-trace-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { assign, createMachine, fromCallback, fromPromise, setup } from "xstate";
-import { actorKind, actors, fromTask, fromWorkflow, sendToActor } from "../../../src/actors.js";
+import { actorKind, actors, fromTask, fromWorkflow, sendToActor, memoryActors } from "../../../src/actors.js";
 import { type Commands, createNode, machineAt, memoryTransport, operation, pool } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
 import { openTelemetryTraces } from "../../../src/opentelemetry.js";
@@ -120,7 +120,9 @@ test("a trace leads from an actor to its task or run, and back", async () => {
   const order = actorKind("order", machine);
   const { world, shop, a, b } = await measuredTree(openTelemetryTraces());
   workflows(a, { executors: ship.implement(query) });
-  await world.settle(Promise.all([actors(a).host([order]), tasks(b).work(render.handler(query))]));
+  await world.settle(
+    Promise.all([actors(a).host([order], { state: memoryActors() }), tasks(b).work(render.handler(query))]),
+  );
   await world.settle(actors(shop).of(order).create("o"));
   await world.settle(within("POST", () => actors(shop).of(order).send("o", { type: "pay" })));
   await world.run(2_000);
@@ -152,7 +154,7 @@ test("a trace follows an actor's actions, invocations and retries, and is linked
   });
   const order = actorKind("order", machine);
   const { world, shop, a } = await measuredTree(openTelemetryTraces());
-  await world.settle(actors(a).host([order, stock]));
+  await world.settle(actors(a).host([order, stock], { state: memoryActors() }));
   await world.settle(Promise.all([actors(shop).of(stock).create("s"), actors(shop).of(order).create("o")]));
   await world.settle(within("POST", () => actors(shop).of(order).send("o", { type: "pay" })));
   await world.run(10_000);
@@ -184,7 +186,7 @@ test("each failed attempt of an actor's timer is a failed span, and a resumption
   });
   const alarm = actorKind("alarm", createMachine({ after: { 10: { actions } } }), { retry: { maxAttempts: 2 } });
   const { world, shop, a } = await measuredTree(openTelemetryTraces());
-  await world.settle(actors(a).host([alarm]));
+  await world.settle(actors(a).host([alarm], { state: memoryActors() }));
   await world.settle(actors(shop).of(alarm).create("a"));
   await world.run(10_000);
   const failed = exporter.getFinishedSpans().filter(({ status }) => status.code === SpanStatusCode.ERROR);
@@ -198,7 +200,7 @@ test("each failed attempt of an actor's timer is a failed span, and a resumption
 test("an event that an actor has applied before gets no second span", async () => {
   const counter = actorKind("counter", createMachine({ on: { add: {} } }));
   const { world, shop, a } = await measuredTree(openTelemetryTraces());
-  await world.settle(actors(a).host([counter]));
+  await world.settle(actors(a).host([counter], { state: memoryActors() }));
   await world.settle(actors(shop).of(counter).create("c"));
   exporter.reset();
   const send = () => world.settle(actors(shop).of(counter).send("c", { type: "add" }, { idempotencyKey: "k" }));

@@ -53,7 +53,7 @@ class FirstHostDeadline extends Deadline {
 
 export function unknownKind({ kind }: Router, id: string | null): ActorError {
   const reason =
-    "no node of this tree hosts the kind; check its name, and list it in the option actors or call actors(node).host([kind]); for a live kind, pass the kind instead of its name";
+    "no node of this tree hosts the kind; check its name, and list it in the option actors or call actors(node).host([kind], { state }); for a live kind, pass the kind instead of its name";
   const meant = kindMeantBy(kind);
   const hint = meant === undefined ? "" : `; did you mean ${meant}?`;
   return new ActorError({ code: "ACTOR_KIND_UNKNOWN", kind, id, reason: reason + hint });

@@ -12,7 +12,6 @@ import { atLeast, delay, known, list, positiveInteger, record } from "../../../b
 import { checkHandoffServices } from "../../handoffs/services.js";
 import { type ActorKind, checkKind } from "../../kind/actor-kind.js";
 import type { ShardLimits, ShardObserver } from "../../shard/ports.js";
-import { memoryActors } from "../../state/memory.js";
 import type { ActorState, KindStore } from "../../state/state.js";
 import { checkState } from "../../state/check-state.js";
 import { prepareHistory } from "../history.js";
@@ -25,8 +24,8 @@ import type { Router } from "../calls/router.js";
 
 /** The limits apply to each shard. `timeoutMs` and `signal` bound the wait for the state and for the root. */
 export interface ActorHostOptions extends ShardLimits, WaitOptions {
-  /** Where the actors are stored: `logActors(…)` or `postgresActors(…)`. @default in memory, on this host alone */
-  readonly state?: ActorState;
+  /** Where the actors are stored: `postgresActors(…)`, `logActors(…)`, or `memoryActors()` for tests. */
+  readonly state: ActorState;
   /**
    * How long the host may be silent before its shards move to the other hosts, in milliseconds; at least 1,000.
    *
@@ -107,12 +106,11 @@ export class Hosts {
 
   async host(kinds: readonly ActorKind[], options: ActorHostOptions): Promise<ActorHost> {
     const { node, runtime, ended } = this.#port;
-    const { state: given, leaseMs, observer, limits, wait } = resolveOptions(options, runtime);
+    const { leaseMs, observer, limits, wait } = resolveOptions(options, runtime);
+    const state = checkState(options.state, ["open"]);
     const names = this.#reserve(checkKinds(kinds));
-    const state = given ?? memoryActors();
-    const group = new HostGroup(node, async () => {
+    const group = new HostGroup(node, () => {
       for (const name of names) this.#byKind.delete(name);
-      if (given === undefined) await state.close();
     });
     const messages = messagePort((kind) => this.#port.routerOf(kind));
     const { clock, random } = runtime.core.options;
@@ -173,13 +171,13 @@ export class Hosts {
 class HostGroup implements ActorHost {
   readonly hosts: KindHost[] = [];
   readonly #node: Endpoint;
-  readonly #stopped: () => Promise<void>;
+  readonly #stopped: () => void;
   readonly #hooks: (() => void)[] = [];
   /** Aborts when a caller of `stop` waits no longer. */
   readonly #impatient = new AbortController();
   #stopping: Promise<void> | null = null;
 
-  constructor(node: Endpoint, stopped: () => Promise<void>) {
+  constructor(node: Endpoint, stopped: () => void) {
     this.#node = node;
     this.#stopped = stopped;
   }
@@ -220,7 +218,7 @@ class HostGroup implements ActorHost {
   async #stop(): Promise<void> {
     await Promise.all(this.hosts.map((host) => host.stop(this.#impatient.signal)));
     for (const forget of this.#hooks) forget();
-    await this.#stopped();
+    this.#stopped();
   }
 }
 
@@ -232,17 +230,15 @@ export function checkKinds(kinds: readonly ActorKind[]): readonly string[] {
 }
 
 export interface ResolvedOptions {
-  readonly state: ActorState | undefined;
   readonly leaseMs: number;
   readonly observer: ShardObserver;
   readonly limits: ShardLimits;
   readonly wait: WaitOptions;
 }
 
-/** @throws InvalidOptionError */
-export function resolveOptions(options: ActorHostOptions, { core }: NodeRuntime): ResolvedOptions {
+/** Checks all options but `state`. @throws InvalidOptionError */
+export function resolveOptions(options: Omit<ActorHostOptions, "state">, { core }: NodeRuntime): ResolvedOptions {
   known("options", record("options", options), ["state", "leaseMs", "observer", "timeoutMs", "signal", ...LIMITS]);
-  const { state } = options;
   const leaseMs = delay("leaseMs", options.leaseMs ?? Math.max(LEASE_MIN_MS, core.options.failureDetector.deadMs));
   atLeast("leaseMs", leaseMs, "one second", LEASE_MIN_MS);
   const limits = LIMITS.flatMap((name) => {
@@ -250,7 +246,6 @@ export function resolveOptions(options: ActorHostOptions, { core }: NodeRuntime)
     return value === undefined ? [] : [[name, positiveInteger(name, value)] as const];
   });
   return {
-    state: state === undefined ? undefined : checkState(state, ["open"]),
     leaseMs: Math.ceil(leaseMs),
     observer: record("observer", options.observer ?? {}),
     limits: Object.fromEntries(limits),
