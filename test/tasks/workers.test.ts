@@ -133,9 +133,20 @@ test("a node that stops gives its task back, at no cost", async () => {
   await world.end(shop);
 });
 
+test("a running handler finishes when its node stops", async () => {
+  const { world, a, b } = await hostedTree();
+  const job = ({ signal }: { readonly signal: AbortSignal }) =>
+    new Promise((resolve) => world.clock.setTimeout(() => resolve(signal.aborted), 1_000));
+  const worker = await world.settle(tasks(a).work({ job }));
+  const { result } = await world.settle(tasks(b).create({ type: "job" }));
+  await world.until(() => worker.running === 1);
+  await world.settle(a.stop());
+  expect(await world.settle(result)).toBe(false);
+});
+
 test("values arrive as they were at the call, also at a worker in the root, which stops without delay", async () => {
   const { world, shop, a, b } = await hostedTree();
-  const worker = await world.settle(tasks(shop).work({ echo, wait: untilAborted }));
+  const worker = await world.settle(tasks(shop).work({ echo, wait: untilAborted }, { finishOnStop: false }));
   const values = [undefined, null, false, 0, "", "größe", 5n, new Date(5), new Uint8Array([1, 2]), { list: [1] }];
   const changed = { count: 1 };
   const results = [...values, changed].map(async (input) => (await tasks(b).create({ type: "echo", input })).result);
@@ -215,7 +226,7 @@ test("a worker that prefetches holds more than it runs, and never begins what wa
 
 test.for(["shop", "a"] as const)("a notice for %s, which was stopping, held up the root's stop for 5 s", async (id) => {
   const { world, ...nodes } = await hostedTree();
-  await world.settle(tasks(nodes[id]).work({ job: (task) => untilAborted(task).catch(() => "done") }, { slots: 2 }));
+  await world.settle(tasks(nodes[id]).work({ job: (task) => untilAborted(task).catch(() => "done") }, { slots: 2, finishOnStop: false }));
   await world.settle(tasks(nodes.b).create({ type: "job" }));
   const beforeMs = world.clock.now();
   void tasks(nodes.b)

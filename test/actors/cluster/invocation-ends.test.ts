@@ -100,7 +100,7 @@ describe("an orderly stop", () => {
 
   it.for(["stop", "drain"] as const)("is no result of an invocation whose call the %s refuses", async (end) => {
     const cluster = new Cluster({ isHosting: false });
-    const kind = actorKind("job", withFallback(cluster));
+    const kind = actorKind("job", withFallback(cluster), { finishTimeoutMs: 0 });
     const node = cluster.node("a", slowHandler(cluster));
     await cluster.settle(actors(node).host([kind], { state: cluster.state }));
     await cluster.settle(actors(node).of(kind).create("j"));
@@ -126,7 +126,7 @@ describe("an orderly stop", () => {
 
   it("commits results while it waits for handlers, but no errors", async () => {
     const { runs, machine } = manual((self) => attemptOf(self).id);
-    const kind = actorKind("job", machine);
+    const kind = actorKind("job", machine, { finishTimeoutMs: 0 });
     const cluster = new Cluster();
     const node = cluster.node("a", slowHandler(cluster));
     await cluster.settle(actors(node).host([kind], { state: cluster.state }));
@@ -231,9 +231,9 @@ describe("promise logic", () => {
 
 describe("finishTimeoutMs", () => {
   it.each(["a stop of the node", "a stop of the host", "a new host"])(
-    "lets promises finish at %s, while events are applied",
+    "lets promises finish by default at %s, while events are applied",
     async (cause) => {
-      const { runs, kind, cluster, first, handle, ids, values } = await jobs(16, { finishTimeoutMs: 3_000 });
+      const { runs, kind, cluster, first, handle, ids, values } = await jobs(16);
       await cluster.host("b", [kind]);
       const stop = cause === "a stop of the node" ? () => first.stop() : () => cluster.hosts.get("a")?.stop();
       const stopped = cause === "a new host" ? undefined : stop();
