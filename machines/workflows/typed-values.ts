@@ -5,7 +5,7 @@
  * `{ result: { at: "2030-01-31T12:00:00.000Z" }, $types: { result: { at: "date" } } }`. The field is beside the user's
  * data and never inside it, so no data can pass for a tag. A record without typed values stays as it is.
  *
- * In a step's result, the base64 text of a `Buffer` ends in a space.
+ * The base64 text of a `Buffer` ends in a space.
  */
 // oxlint-disable no-restricted-globals -- Date converts times here; nothing reads the clock
 import { asBuffer } from "../state/buffer-marks.js";
@@ -41,12 +41,14 @@ export function asJson(value: unknown): unknown {
 
 /** Returns the JSON form of one of our own records, or the record itself if it is JSON already. */
 export function encodeRecord<Stored extends object>(record: Stored): Stored {
-  return encode(record, "");
+  return encode(record, BUFFER_SUFFIX);
 }
 
-/** As `encodeRecord`, for a record with the results of steps, whose `Buffer`s are decoded as `Buffer`s. */
-export function encodeResults<Stored extends object>(record: Stored): Stored {
-  return encode(record, BUFFER_SUFFIX);
+export const encodeResults = encodeRecord;
+
+/** As `encodeRecord`, with plain base64 for a `Buffer` too: for other languages, and for digests that are stored. */
+export function encodeWithPlainBytes<Stored extends object>(record: Stored): Stored {
+  return encode(record, "");
 }
 
 function encode<Stored extends object>(record: Stored, bufferSuffix: string): Stored {

@@ -14,9 +14,8 @@ import { testApp } from "../../src/testing/index.js";
 import type { Surround } from "../../src/tree/protocol/payload-encoder.js";
 
 const snapshotOf = (context: unknown): Stored => ({ status: "active", value: "idle", context });
-const encode = (root: Stored, bytesMax = Infinity): Uint8Array => encodeSnapshot(root, 1, () => undefined, bytesMax);
-const reload = (context: unknown, bytesMax?: number): unknown =>
-  decodeSnapshot(encode(snapshotOf(context), bytesMax)).root.context;
+const encode = (root: Stored): Uint8Array => encodeSnapshot(root, 1, () => undefined, Infinity);
+const reload = (context: unknown): unknown => decodeSnapshot(encode(snapshotOf(context))).root.context;
 
 const { value: contexts } = fc.letrec((tie) => ({
   value: fc.oneof(
@@ -41,20 +40,13 @@ it("restores a Buffer in a child's input, beside an error", () => {
   const children = { upload: { src: "upload", snapshot: { input: Buffer.from("hi") } } };
   const root = { ...snapshotOf({ error: new Error("no") }), children };
   expect(decodeSnapshot(encode(root)).root.children).toStrictEqual(children);
-  expect(surroundOfContext(root, 1)).toBeNull();
 });
 
 it("gives a Buffer memory of its own", () => {
   expect((reload(Buffer.from("hi")) as Buffer).buffer.byteLength).toBe(2);
 });
 
-it("needs only a few bytes for a thousand Buffers", () => {
-  const plain = Array.from({ length: 1_000 }, () => Uint8Array.of(1));
-  const buffers = plain.map((bytes) => Buffer.from(bytes));
-  expect(reload(buffers, encode(snapshotOf(plain)).length + 16)).toStrictEqual(buffers);
-});
-
-it("keeps a step's Buffer in an actor through a reload under testApp, and gives callers plain bytes", async () => {
+it("keeps a step's Buffer in an actor through a reload under testApp, and gives it to callers", async () => {
   const sign = stepType("sign", operation<void, Buffer>());
   const signing = workflow("signing", operation<object, { signature: Buffer }>())
     .step("sign", sign, {})
@@ -81,5 +73,5 @@ it("keeps a step's Buffer in an actor through a reload under testApp, and gives 
   // After a failed step, the actor is loaded from its snapshot.
   await expect(app.actors.of("contract").send("c", { type: "fail" })).rejects.toThrow("as planned");
   const { context } = await app.actors.of("contract").send("c", { type: "show" });
-  expect(context).toStrictEqual({ signature: Uint8Array.of(104, 105), text: "aGk=" });
+  expect(context).toStrictEqual({ signature: Buffer.from("hi"), text: "aGk=" });
 });

@@ -167,6 +167,8 @@ test("the view's decoder reads every kind of value, and gives null for damaged b
   const others = [dates, new Date(8.64e15), new Uint8Array(100).fill(255), "a\0\u0010\u0001", 5n];
   const shown = [dates.map((date) => date.toISOString()), 8.64e15, Buffer.alloc(100, 255).toString("base64")];
   expect(await decode(encodePayload(others, "value"))).toEqual([...shown, "a\uFFFD\u0010\u0001", 5]);
+  const buffers = encodePayload([Buffer.from("hi"), { file: Buffer.alloc(0) }, 1], "value");
+  expect([await decode(buffers), await decode(buffers, 2)]).toEqual([["aGk=", { file: "" }, 1], 1]);
   const large = encodePayload([2n ** 64n - 1n, -(2n ** 63n)], "value");
   expect(await rows(`select "user".task_json($1)::text`, large)).toEqual([
     { task_json: "[18446744073709551615, -9223372036854775808]" },

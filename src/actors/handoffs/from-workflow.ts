@@ -2,7 +2,7 @@
 import type { PromiseActorLogic } from "xstate";
 import { hashOf } from "../../../machines/pools/choice.js";
 import type { CancelOptions } from "../../../machines/workflows/control.js";
-import { encodeRecord } from "../../../machines/workflows/typed-values.js";
+import { encodeWithPlainBytes } from "../../../machines/workflows/typed-values.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { oneOf } from "../../base/option-checks.js";
 import { CHECKS } from "../../workflows/argument-checks.js";
@@ -63,7 +63,7 @@ export function fromWorkflow<Types extends WorkflowTypes>(
     throw new InvalidOptionError("workflow", workflow, "a declaration that ends in returns() or build()");
   if (typeof options !== "function") checked(options, undefined);
   const { name } = workflow.definition;
-  const digest = hashOf(JSON.stringify(encodeRecord(workflow.definition)));
+  const digest = hashOf(JSON.stringify(encodeWithPlainBytes(workflow.definition)));
   const prepare = (input: unknown): PreparedRun => {
     checkInputNow(`the workflow ${name}`, workflow.input, input);
     return { name, digest, input, options: checked(options, input) };

@@ -1,19 +1,21 @@
 /**
  * Converts stored snapshots to bytes and back, with the payload codec. Two kinds of value that the codec rejects are
  * common in a context, and are stored as markers: references to actors of the same tree, and errors. Fields
- * that are `undefined` are listed in a fourth element, and `Buffer`s in a fifth. The snapshots that earlier releases
- * stored lack these elements.
+ * that are `undefined` are listed in a fourth element, and objects that occur twice in a sixth. Releases up to 0.12.0
+ * marked `Buffer`s in the fifth. Each of these elements may be missing.
  */
 import type { StateValue } from "xstate";
-import { type FieldMarks, fieldMarksOf, withBuffers } from "../../../machines/state/buffer-marks.js";
+import { withBuffers } from "../../../machines/state/buffer-marks.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { propertyOf } from "../../base/mishaps.js";
+import { keptFieldsOf } from "../../tree/protocol/kept-error-fields.js";
 import { decodePayload } from "../../tree/protocol/payload.js";
 import { PayloadEncoder, type Surround } from "../../tree/protocol/payload-encoder.js";
 import { toStoredError } from "../../tree/protocol/stored-error.js";
 import { survey } from "../../tree/protocol/well-formed.js";
 import { isBytes, isPlainPrototype } from "../../base/realms.js";
 import { copyWith, isError } from "../../tree/statechart/plain-context.js";
+import { findSharedObjects, restoreSharedObjects, type SharedObjects } from "./shared-objects.js";
 import { StepFailure } from "./step-failure.js";
 import type { StoredSnapshot } from "./stored-snapshot.js";
 import { findUndefinedFields, restoreUndefinedFields, type UndefinedFields } from "./undefined-fields.js";
@@ -65,7 +67,8 @@ type Layout = [
   serial: number,
   isMarked: boolean,
   undefinedFields?: UndefinedFields,
-  buffers?: FieldMarks,
+  buffers?: unknown,
+  shared?: SharedObjects,
 ];
 type Fields = Record<string, unknown>;
 /** Returns undefined for a value that is no actor of this tree. */
@@ -78,6 +81,7 @@ const MARKER = "fractal$";
 /** An awake actor keeps the whole buffer alive that its bytes were written to, so these buffers are small. */
 export const KEPT_SLAB_BYTES = 4_096;
 const encoder = new PayloadEncoder(KEPT_SLAB_BYTES);
+const liveErrors = new WeakMap<ContextError, Error>();
 
 /** @throws StepFailure that names the first part that cannot be stored */
 export function encodeSnapshot(
@@ -100,15 +104,15 @@ export function encodeSnapshot(
 
 /**
  * Appends what the codec has lost. Call this right after encoding; `root` has the fields of the snapshot that were encoded.
- * What does not fit into `bytesMax` is left out, the `undefined` fields first.
+ * What does not fit into `bytesMax` is left out, the shared objects first.
  */
 function withAnnotations(bytes: Uint8Array, root: object, bytesMax: number): Uint8Array {
-  const { hasOmitted, hasBuffers } = encoder;
-  if (!hasOmitted && !hasBuffers) return bytes;
+  const { hasOmitted } = encoder;
+  const shared = findSharedObjects(root);
+  if (!hasOmitted && shared.length === 0) return bytes;
   const fields = hasOmitted ? findUndefinedFields(root).filter(([{ length }]) => length > 0) : [];
-  const buffers = hasBuffers ? fieldMarksOf(root) : undefined;
-  if (buffers === undefined) return append(bytes, [fields], bytesMax) ?? bytes;
-  return append(bytes, [fields, buffers], bytesMax) ?? append(bytes, [[], buffers], bytesMax) ?? bytes;
+  const whole = shared.length === 0 ? null : append(bytes, [fields, null, shared], bytesMax);
+  return whole ?? append(bytes, [fields], bytesMax) ?? bytes;
 }
 
 /** Returns a `Layout` of three elements with further ones, or null if they do not fit. */
@@ -137,11 +141,12 @@ export function storedBytesOf(value: unknown, locate: Locate): number {
 
 /**
  * Returns the bytes of a snapshot before and after its context, which must be its third field. Null if the rest of the
- * snapshot needs markers, or has `Buffer`s or fields that are `undefined`.
+ * snapshot needs markers, or has shared objects or fields that are `undefined`.
  */
 export function surroundOfContext(root: StoredSnapshot<unknown>, serial: number): Surround | null {
-  const bytes = encoder.encode([{ ...root, context: null }, serial, false]);
-  if (!isBytes(bytes) || encoder.hasOmitted || encoder.hasBuffers) return null;
+  const rest = { ...root, context: null };
+  const bytes = encoder.encode([rest, serial, false]);
+  if (!isBytes(bytes) || encoder.hasOmitted || findSharedObjects(rest).length > 0) return null;
   // The headers of the list and the map take a byte each. Two fields and the name of the third follow.
   let at = 2;
   for (let skipped = 0; skipped < 5; skipped++) at = survey(bytes, at, { allowTimestamps: true }).end;
@@ -155,15 +160,18 @@ export function encodeContext(context: unknown, surround: Surround, bytesMax: nu
 }
 
 /**
- * Returns a new copy each time. A caller gets what a call would deliver: plain bytes, and no fields that are `undefined`.
+ * Returns a new copy each time. A caller gets what a call would deliver: no shared objects, and no fields that are `undefined`.
  *
  * @throws if the bytes are damaged
  */
 export function decodeSnapshot(bytes: Uint8Array, reader: "machine" | "caller" = "machine"): DecodedSnapshot {
-  const [root, serial, isMarked, undefinedFields, buffers] = decodePayload(bytes, "the snapshot") as Layout;
+  const [root, serial, isMarked, undefinedFields, buffers, shared] = decodePayload(bytes, "the snapshot") as Layout;
   if (typeof root?.status !== "string" || typeof serial !== "number") throw new Error("the snapshot is damaged");
-  if (undefinedFields === undefined || reader === "caller") return { root, serial, isMarked };
-  restoreUndefinedFields(root, undefinedFields);
+  if (undefinedFields === undefined) return { root, serial, isMarked };
+  if (reader === "machine") {
+    restoreUndefinedFields(root, undefinedFields);
+    restoreSharedObjects(root, shared ?? []);
+  }
   return { root: withBuffers(root, buffers), serial, isMarked };
 }
 
@@ -178,7 +186,7 @@ function markObject(value: object, locate: Locate, markPart: (part: unknown) => 
     return MARKER in fields ? { [MARKER]: "data", value: fields } : fields;
   }
   if (isError(value)) {
-    return { [MARKER]: "error", value: withNumericCodes(toStoredError(value), value) };
+    return { [MARKER]: "error", value: withKeptFields(toStoredError(value), value) };
   }
   const reference = locate(value);
   return reference === undefined ? value : { [MARKER]: "actor", value: markReference(reference, locate) };
@@ -196,13 +204,14 @@ function markReference(reference: StoredReference, locate: Locate): object {
   return isBare ? reference : { ...reference, snapshot: mark(reference.snapshot, shallow) };
 }
 
-/** `toStoredError` makes each code a string. A machine may compare one with a number, as those of gRPC and MongoDB are. */
-function withNumericCodes(stored: StoredError, error: unknown): ContextError {
+/** Adds fields such as `status`. `toStoredError` makes each code a string, but a machine may compare one with a number, as those of gRPC and MongoDB are. */
+function withKeptFields(stored: StoredError, error: unknown): ContextError {
   const code = propertyOf(error, "code");
   return {
     ...stored,
+    ...keptFieldsOf(error),
     ...(Number.isFinite(code) && { code: code as number }),
-    ...(stored.cause !== undefined && { cause: withNumericCodes(stored.cause, propertyOf(error, "cause")) }),
+    ...(stored.cause !== undefined && { cause: withKeptFields(stored.cause, propertyOf(error, "cause")) }),
   };
 }
 
@@ -228,7 +237,11 @@ export const AS_PLAIN_DATA: Reviver = {
   error: ({ name, message, code }) => ({ name, message, ...(code !== undefined && { code }) }),
 };
 
-/** Returns an `Error` with the stored name, message, code, stack and cause. Its class is not restored. */
-export function toLiveError({ message, cause, ...fields }: ContextError): Error {
-  return Object.assign(new Error(message, cause && { cause: toLiveError(cause) }), fields);
+/** Returns an `Error` with the stored fields and cause, and the same one for the same object. Its class is not restored. */
+export function toLiveError(stored: ContextError): Error {
+  const { message, cause, ...fields } = stored;
+  const live =
+    liveErrors.get(stored) ?? Object.assign(new Error(message, cause && { cause: toLiveError(cause) }), fields);
+  liveErrors.set(stored, live);
+  return live;
 }

@@ -30,6 +30,19 @@ const READ_HEAD = `
           else 'scalar' end;
         place := place + 1 + width + (kind = 'date')::integer;`;
 
+/** Follows `READ_HEAD`, which takes the header of a `Buffer` for that of a scalar. */
+const READ_BUFFER = `
+        if tag = 201 then
+          size := ('x' || lpad(encode(substr(bytes, place + 1, 4), 'hex'), 16, '0'))::bit(64)::bigint;
+          kind := 'bytes';
+          place := place + 5;
+        end if;`;
+
+/** Replaces the decoder of MessagePack with one that also reads a `Buffer`, as ordinary bytes. */
+export function bufferDecoder(s: string): string {
+  return messagePackDecoder(s, "create or replace", READ_HEAD + READ_BUFFER);
+}
+
 export function decoders(s: string): string {
   return [textDecoder(s), dateDecoder(s), messagePackDecoder(s), valueDecoder(s), jsonDecoder(s)].join("\n");
 }
@@ -67,9 +80,9 @@ function dateDecoder(s: string): string {
  *
  * `remaining` has the number of values that each open list or map still lacks; a map's keys count as values.
  */
-function messagePackDecoder(s: string): string {
+function messagePackDecoder(s: string, create = "create", readHead = READ_HEAD): string {
   return `
-    create function ${s}.task_json(stored bytea, item integer default null) returns jsonb
+    ${create} function ${s}.task_json(stored bytea, item integer default null) returns jsonb
     language plpgsql immutable cost 20 set extra_float_digits = 1 as $body$
     declare
       bytes bytea := stored || ''::bytea; -- decompresses once
@@ -83,7 +96,7 @@ function messagePackDecoder(s: string): string {
     begin
       if bytes is null then return null; end if;
       loop
-        ${READ_HEAD}
+        ${readHead}
         is_wanted := item is null or (depth > 0 and passed = item);
 
         if is_wanted then

@@ -4,7 +4,7 @@ import type { Ledger } from "../../base/postgres/migrations.js";
 import { WIRE_MARK } from "../../base/postgres/wire-upgrade.js";
 import { optionalIndex } from "../../base/postgres/optional-objects.js";
 import { CREATE_TASK, inboxInsert } from "./postgres-create-task.js";
-import { decoders } from "./postgres-decoders.js";
+import { bufferDecoder, decoders } from "./postgres-decoders.js";
 import { BACKLOG_STATEMENTS } from "./postgres-table.js";
 import { dueTime, TASKS_VIEW, time } from "./postgres-view.js";
 
@@ -172,6 +172,7 @@ export const BACKLOG_LEDGER: Ledger = {
     },
     { name: "statements as functions", oldestReader: 1, sql: (s) => createFunctions(s, BACKLOG_STATEMENTS) },
     WIRE_MARK,
+    { name: "buffers", oldestReader: 1, sql: bufferDecoder },
   ],
 };
 

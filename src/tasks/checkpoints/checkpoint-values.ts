@@ -1,16 +1,16 @@
 /**
  * Converts a checkpoint's value to bytes and back.
  *
- * The payload codec knows neither `Buffer` nor `Error`. So the value has plain bytes and plain objects in their places,
- * and separate marks say where these are.
+ * The payload codec knows no `Error`. So the value has a plain object in the place of each, and separate marks say where.
  */
-import { type BufferMarks, bufferMarksOf, withBuffers } from "../../../machines/state/buffer-marks.js";
+import { withBuffers } from "../../../machines/state/buffer-marks.js";
 import { exceedsBytes } from "../../../machines/state/value-size.js";
 import { UnsupportedPayloadError } from "../../base/errors.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import { isBytes, isPlainPrototype } from "../../base/realms.js";
 import { redactSecrets } from "../../base/secrets.js";
 import { HandlerError } from "../../tree/node/options/handler-error.js";
+import { keptFieldsOf } from "../../tree/protocol/kept-error-fields.js";
 import { PayloadEncoder } from "../../tree/protocol/payload-encoder.js";
 import { decodePayload, encodeKept, UNDEFINED_PAYLOAD } from "../../tree/protocol/payload.js";
 import { isError } from "../../tree/protocol/stored-error.js";
@@ -24,7 +24,8 @@ export const SIZE_ADVICE = "write large data to a file or a database, and return
 type ErrorMarks = true | { readonly [key: string]: ErrorMarks };
 
 interface Marks {
-  readonly buffers?: BufferMarks | undefined;
+  /** Only in the checkpoints of releases up to 0.12.0. */
+  readonly buffers?: unknown;
   readonly errors?: ErrorMarks | undefined;
 }
 
@@ -63,18 +64,16 @@ export function invalidCheckpoint(name: string, reason: string): Error {
 
 function encode(result: unknown): EncodedValue {
   const encoded = encoder.encode(result);
-  if (isBytes(encoded)) return { value: encoded, marks: encoder.hasBuffers ? encodeMarks(result) : null };
+  if (isBytes(encoded)) return { value: encoded, marks: null };
   const copy = repairedResult(result, new UnsupportedPayloadError(`value${encoded.place}`, encoded.rule));
   const errors = errorMarksOf(copy);
   const plain = replaceMarked(copy, errors, fieldsOf);
-  return { value: encodeKept(plain, "value"), marks: encodeMarks(plain, errors) };
+  return { value: encodeKept(plain, "value"), marks: encodeMarks(errors) };
 }
 
 /** Marks are JSON, because they can be nested one level deeper than a payload. */
-function encodeMarks(plain: unknown, errors?: ErrorMarks): Uint8Array | null {
-  const buffers = bufferMarksOf(plain);
-  if (buffers === undefined && errors === undefined) return null;
-  return Buffer.from(JSON.stringify({ buffers, errors } satisfies Marks));
+function encodeMarks(errors: ErrorMarks | undefined): Uint8Array | null {
+  return errors === undefined ? null : Buffer.from(JSON.stringify({ errors } satisfies Marks));
 }
 
 function errorMarksOf(value: unknown): ErrorMarks | undefined {
@@ -97,10 +96,10 @@ function replaceMarked(value: unknown, marks: ErrorMarks | undefined, replace: (
   return value;
 }
 
-/** Other properties are left out, because HTTP and database clients attach credentials to their errors. */
 function fieldsOf(error: unknown): ErrorFields {
   const code = propertyOf(error, "code");
   return {
+    ...keptFieldsOf(error),
     name: safeText(propertyOf(error, "name")) ?? "Error",
     message: safeText(propertyOf(error, "message")) ?? "",
     code: Number.isFinite(code) ? (code as number) : safeText(code),
@@ -108,10 +107,10 @@ function fieldsOf(error: unknown): ErrorFields {
 }
 
 function safeText(value: unknown): string | undefined {
-  return typeof value === "string" ? redactSecrets(value).toWellFormed() : undefined;
+  return typeof value === "string" ? redactSecrets(value) : undefined;
 }
 
-function errorFrom({ name, message, code }: ErrorFields): Error {
+function errorFrom({ name, message, ...fields }: ErrorFields): Error {
   const error = Object.defineProperty(new Error(message), "name", { value: name, writable: true, configurable: true });
-  return code === undefined ? error : Object.assign(error, { code });
+  return Object.assign(error, fields);
 }

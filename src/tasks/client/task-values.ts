@@ -44,20 +44,17 @@ export function packResult(field: string, value: unknown, pack: typeof packValue
 }
 
 /**
- * Returns a copy in which `undefined` in a list is null, as in JSON, and a lone surrogate is U+FFFD, as in `TextEncoder`.
+ * Returns a copy in which `undefined` in a list is null, as in JSON.
  * Throws `error` for a cycle, or for what is nested too deeply.
  */
 export function repairedResult(value: unknown, error: unknown, outer: Set<unknown> = new Set()): unknown {
-  if (typeof value === "string") return value.toWellFormed();
   if (typeof value !== "object" || value === null) return value;
   if (!Array.isArray(value) && !isPlainPrototype(Object.getPrototypeOf(value) as object | null)) return value;
   if (outer.has(value) || outer.size > DEPTH_MAX) throw error;
   outer.add(value);
   const copy = Array.isArray(value)
     ? Array.from(value, (item: unknown) => repairedResult(item ?? null, error, outer))
-    : Object.fromEntries(
-        Object.entries(value).map(([key, item]) => [key.toWellFormed(), repairedResult(item, error, outer)]),
-      );
+    : Object.fromEntries(Object.entries(value).map(([key, item]) => [key, repairedResult(item, error, outer)]));
   outer.delete(value);
   return copy;
 }

@@ -1,9 +1,12 @@
 /**
- * Bytes to payloads, for what JSON has and for binary: checked and built in one walk. Whatever else there is, well-formed or
- * not, is left to a check and a decoder for everything.
+ * Bytes to payloads: checked and built in one walk. A payload with a key that an object cannot take, well-formed or not, is
+ * left to a check and a decoder for everything.
  *
  * Fast because: names of properties come again and again, and are recognized by their bytes (decision 28).
  */
+import { asBuffer } from "../../../machines/state/buffer-marks.js";
+import { BUFFER_FORMAT } from "./buffers.js";
+import { packr } from "./msgpack.js";
 import { type Name, Reader, UNREADABLE } from "./reader.js";
 import { DEPTH_MAX } from "./well-formed.js";
 
@@ -58,10 +61,15 @@ function readLong(type: number, depth: number): unknown {
     case 0xde:
     case 0xdf:
       return readMap(depth);
+    case BUFFER_FORMAT:
+      return asBuffer(new Uint8Array(reader.buffer()));
+    case 0xc7:
     case 0xcf:
     case 0xd3:
-      // They arrive as bigints.
-      throw UNREADABLE;
+    case 0xd6:
+    case 0xd7:
+      // Dates and bigints
+      return packr.unpack(reader.skip());
     default:
       return reader.number();
   }

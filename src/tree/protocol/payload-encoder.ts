@@ -37,15 +37,11 @@ export interface Surround {
 
 /** Counts the fields that `writeEntry` has left out. */
 let omissions = 0;
-/** Counts the `Buffer`s that were written. */
-let buffers = 0;
 
 /** Its payloads share slabs: it is for such as live about equally long. */
 export class PayloadEncoder {
   /** Whether the latest value had a field that is `undefined`, which its bytes leave out. */
   hasOmitted = false;
-  /** Whether the latest value had a `Buffer`, which is decoded as a plain `Uint8Array`. */
-  hasBuffers = false;
   readonly #writer: Writer;
   #isWriting = false;
   /** The value that is being written, until it has been measured. */
@@ -64,10 +60,8 @@ export class PayloadEncoder {
     try {
       if (surround !== undefined) this.#writer.raw(surround.before);
       const omissionsBefore = omissions;
-      const buffersBefore = buffers;
       const found = write(this.#writer, value, surround?.depth ?? 0);
       this.hasOmitted = omissions !== omissionsBefore;
-      this.hasBuffers = buffers !== buffersBefore;
       if (surround !== undefined) this.#writer.raw(surround.after);
       return found ?? this.#writer.take();
     } catch (error) {
@@ -99,9 +93,9 @@ function fault(rule: string): Fault {
 /** Returns the first fault; its place is put together on the way back, because nearly all values have none. */
 function write(writer: Writer, value: unknown, depth: number): Fault | null {
   // No `switch`: for that, Node 20 makes the name of the type and compares texts.
-  if (typeof value === "string") return writeText(writer, value);
   if (typeof value === "object") return writeObject(writer, value, depth);
-  if (typeof value === "number" && Number.isFinite(value)) writer.number(value);
+  if (typeof value === "string") writeText(writer, value);
+  else if (typeof value === "number" && Number.isFinite(value)) writer.number(value);
   else if (typeof value === "boolean") writer.bool(value);
   else return writeRare(writer, value);
   return null;
@@ -115,10 +109,9 @@ function writeRare(writer: Writer, value: unknown): Fault | null {
   return null;
 }
 
-function writeText(writer: Writer, value: string): Fault | null {
-  if (writer.ascii(value)) return null;
-  const isAscii = writer.utf8(value) === value.length;
-  return isAscii || value.isWellFormed() ? null : fault("is a string with a lone surrogate");
+/** Half of a surrogate pair, as `slice` leaves it of an emoji, becomes U+FFFD. */
+function writeText(writer: Writer, value: string): void {
+  if (!writer.ascii(value)) writer.utf8(value);
 }
 
 function writeObject(writer: Writer, value: object | null, depth: number): Fault | null {
@@ -134,8 +127,8 @@ function writeObject(writer: Writer, value: object | null, depth: number): Fault
 
 function writeInstance(writer: Writer, value: object): Fault | null {
   if (isBytes(value)) {
-    if (Buffer.isBuffer(value)) buffers++;
-    writer.bin(value);
+    if (Buffer.isBuffer(value)) writer.buffer(value);
+    else writer.bin(value);
     return null;
   }
   if (isDate(value)) return writeDate(writer, value.getTime());
@@ -183,7 +176,7 @@ function writeEntry(writer: Writer, key: string, value: unknown, depth: number):
     omissions++;
     return null;
   }
-  if (writeText(writer, key) !== null) return fault("has a property name with a lone surrogate");
+  writeText(writer, key);
   const found = write(writer, value, depth + 1);
   return found === null ? null : { ...found, place: `.${key}${found.place}` };
 }

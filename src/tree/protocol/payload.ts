@@ -1,11 +1,12 @@
 /**
  * User payloads: one MessagePack value each, opaque to everyone between caller and handler.
  *
- * Allowed are JSON values, Uint8Array, Date and 64-bit bigint. Properties that are undefined are omitted, as in JSON.
+ * Allowed are JSON values, Uint8Array, Buffer, Date and 64-bit bigint. Properties that are undefined are omitted, as in JSON.
  * Everything else is refused at the call, because it would arrive as something else.
  */
 import { UnsupportedPayloadError } from "../../base/errors.js";
 import { isBytes, isDate } from "../../base/realms.js";
+import { withPlainBytesAt } from "./buffers.js";
 import { packr } from "./msgpack.js";
 import { PayloadCopy } from "./payload-copy.js";
 import { decodeValue } from "./payload-decoder.js";
@@ -80,7 +81,7 @@ export function decodePayload(payload: Payload, field: string): unknown {
   try {
     return decodeValue(payload);
   } catch {
-    // Other types, no payload, or names that cannot be set since somebody has frozen what all objects inherit.
+    // Other keys, no payload, or names that cannot be set since somebody has frozen what all objects inherit.
     return decodeRarely(payload, field);
   }
 }
@@ -94,12 +95,18 @@ export function decodeOrNull(payload: Payload): unknown {
   }
 }
 
-/** Payloads with dates or bigints, and what is none. */
+/** Returns the payload for a reader that knows only standard MessagePack: the same one, unless it has a `Buffer`. */
+export function withPlainBytes(payload: Uint8Array): Uint8Array {
+  const { end, buffers } = survey(payload, 0, PAYLOADS);
+  return end === payload.length ? withPlainBytesAt(payload, buffers ?? []) : payload;
+}
+
+/** Payloads with unusual keys, and what is none. */
 function decodeRarely(bytes: Uint8Array, field: string): unknown {
   const { end, hasBinary } = survey(bytes, 0, PAYLOADS);
   if (end !== bytes.length) throw malformed(field);
   try {
-    const value: unknown = packr.unpack(bytes);
+    const value: unknown = packr.unpack(withPlainBytes(bytes));
     return hasBinary ? withPlainBinary(value) : value;
   } catch {
     throw malformed(field);

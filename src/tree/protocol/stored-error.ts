@@ -6,7 +6,7 @@ import { isDueToCancellation, type StepError } from "../../../machines/workflows
 import { codeOf, printedDataOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { DURATION_MAX_MS } from "../../base/option-checks.js";
 import { isDate } from "../../base/realms.js";
-import { isSecretName } from "../../base/secrets.js";
+import { isSecretName, redactSecrets } from "../../base/secrets.js";
 
 /** Characters of one message, stack or string field. */
 const TEXT_MAX = 1_000;
@@ -29,7 +29,8 @@ interface Budget {
  * `details`. The result is JSON of at most about 10,000 characters. Never throws.
  *
  * Other properties of an `Error` are left out, because HTTP and database clients attach credentials to theirs. In
- * `details`, fields with names such as `password` or `authorization` are redacted.
+ * `details`, fields with names such as `password` or `authorization` are redacted. So are the secrets that a log line would
+ * hide in a text.
  *
  * A thrown object without a message, and a cause that is no error, are data. They go into `details`, and the message only
  * names their shape.
@@ -112,12 +113,12 @@ function describe(thrown: unknown, budget: Budget, stackMax: number): StoredErro
   const isRecord = typeof thrown === "object" && thrown !== null && !isError(thrown);
   const source = isRecord ? dataOf(thrown) : detailsOf(thrown);
   const details = copyOf(source, budget, 0);
-  const message = textOf(thrown);
+  const message = redactSecrets(textOf(thrown));
   return {
     ...(typeof name === "string" && { name: shortened(name, NAME_MAX) }),
     message: shortened(message, TEXT_MAX),
     ...(code !== "" && { code: shortened(code, NAME_MAX) }),
-    ...(typeof stack === "string" && { stack: cutStack(stack, message, stackMax) }),
+    ...(typeof stack === "string" && { stack: cutStack(redactSecrets(stack), message, stackMax) }),
     ...(details !== undefined && { details }),
   };
 }
@@ -154,7 +155,7 @@ function copyOf(value: unknown, budget: Budget, depth: number): unknown {
   budget.left -= ITEM_COST;
   if (value === null || typeof value === "boolean" || Number.isFinite(value)) return value;
   if (typeof value !== "object" || isError(value)) {
-    const text = shortened(textOf(value), TEXT_MAX);
+    const text = shortened(redactSecrets(textOf(value)), TEXT_MAX);
     budget.left -= text.length;
     return text;
   }

@@ -4,10 +4,11 @@
  * A decoder allocates what a length prefix claims: a few kilobytes of nested headers could ask for gigabytes. This walk
  * allocates nothing but a stack of at most `DEPTH_MAX` counters, and lets through only what this protocol uses.
  */
+import { BUFFER_FORMAT, BUFFER_TYPE } from "./buffers.js";
 export const DEPTH_MAX = 128;
 
 export interface WellFormedOptions {
-  /** Timestamps are the only extension of payloads; envelopes have none. */
+  /** Timestamps and `Buffer`s are the only extensions of payloads; envelopes have none. */
   readonly allowTimestamps: boolean;
 }
 
@@ -17,6 +18,8 @@ export interface Survey {
   end: number;
   /** It holds binary somewhere. */
   hasBinary: boolean;
+  /** Where each `Buffer` begins; null if there is none. */
+  buffers: number[] | null;
   /** How many values the walk has met, keys included. */
   values: number;
   /** How many of the values are arrays, maps or binary: a decoder allocates an object for each. */
@@ -38,7 +41,7 @@ export function isWellFormed(bytes: Uint8Array, options: WellFormedOptions): boo
 /** Walks over the value that begins at `start`. */
 export function survey(bytes: Uint8Array, start: number, options: WellFormedOptions): Survey {
   const open: number[] = [];
-  const cursor: Cursor = { skip: 0, children: 0, end: -1, hasBinary: false, values: 0, objects: 0 };
+  const cursor: Cursor = { skip: 0, children: 0, end: -1, hasBinary: false, buffers: null, values: 0, objects: 0 };
   let at = start;
   while (at < bytes.length) {
     const headerBytes = readHeader(bytes, at, cursor, options);
@@ -125,6 +128,8 @@ function readLongHeader(
       return contain(cursor, readUint(bytes, at, 2) * 2, 3);
     case 0xdf:
       return contain(cursor, readUint(bytes, at, 4) * 2, 5);
+    case BUFFER_FORMAT:
+      return options.allowTimestamps ? readBuffer(bytes, at, cursor) : 0;
     default:
       return options.allowTimestamps ? readTimestamp(bytes, at, byte, cursor) : 0;
   }
@@ -134,6 +139,14 @@ function readLongHeader(
 function readSized(bytes: Uint8Array, at: number, sizeLog2: number, cursor: Cursor): number {
   const size = 1 << sizeLog2;
   return skip(cursor, readUint(bytes, at, size), 1 + size);
+}
+
+function readBuffer(bytes: Uint8Array, at: number, cursor: Cursor): number {
+  if (bytes[at + 5] !== BUFFER_TYPE) return 0;
+  cursor.hasBinary = true;
+  cursor.objects++;
+  (cursor.buffers ??= []).push(at);
+  return skip(cursor, readUint(bytes, at, 4), 6);
 }
 
 /** Timestamps are fixext 4, fixext 8 or ext 8 of 12 bytes, type -1. */

@@ -20,7 +20,8 @@ export type Path = readonly (string | number)[];
 export type Substitute = (value: unknown, path: Path) => unknown;
 
 /**
- * Returns a copy that shares nothing with the value, without the properties that are undefined.
+ * Returns a copy that shares nothing with the value, without the properties that are undefined. Half of a surrogate
+ * pair becomes U+FFFD, as in a payload.
  * `measure` is called for a large value, and returns the part of it whose repetitions count against the size limit.
  *
  * @throws UnsupportedPayloadError with the path to the part that is no JSON
@@ -39,16 +40,14 @@ export function copyJson<Value>(
 
 /** As `copyJson`, but keeps dates, bytes, `Buffer`s and bigints. */
 export function copyValue<Value>(field: string, value: Value): Value {
-  return copyJson(field, value, copyKeepingBuffers);
+  return copyJson(field, value, copyTyped);
 }
 
-/** The `Substitute` for a step's result: as `copyTyped`, but a `Buffer` stays one. */
-export function copyKeepingBuffers(value: unknown, path: Path): unknown {
-  return Buffer.isBuffer(value) ? asBuffer(new Uint8Array(value)) : copyTyped(value, path);
-}
+export const copyKeepingBuffers = copyTyped;
 
-/** The `Substitute` that keeps dates, bytes and bigints. A `Buffer` becomes a plain `Uint8Array`, as in any payload. */
+/** The `Substitute` that keeps dates, bytes and bigints. */
 export function copyTyped(value: unknown, path: Path): unknown {
+  if (Buffer.isBuffer(value)) return asBuffer(new Uint8Array(value));
   if (isBytes(value)) return new Uint8Array(value);
   if (isDate(value)) {
     if (Number.isNaN(value.getTime())) throw refuse(path, "is an invalid Date");
@@ -91,7 +90,7 @@ export function boundedResult(value: unknown, bytesMax: number): unknown {
   return boundedJson("result", value, bytesMax, nullForUndefined);
 }
 
-const nullForUndefined: Substitute = (value, path) => (value === undefined ? null : copyKeepingBuffers(value, path));
+const nullForUndefined: Substitute = (value, path) => (value === undefined ? null : copyTyped(value, path));
 
 /** @throws InvalidOptionError */
 export function checkName(option: string, value: string): string {
@@ -109,7 +108,8 @@ export function shortText(text: string): string {
 type Way = (string | number)[];
 
 function copy(value: unknown, way: Way, substitute: Substitute | undefined): unknown {
-  if (typeof value === "string" || typeof value === "boolean" || value === null || Number.isFinite(value)) return value;
+  if (typeof value === "string") return value.toWellFormed();
+  if (typeof value === "boolean" || value === null || Number.isFinite(value)) return value;
   if (typeof value !== "object" || !(Array.isArray(value) || isPlain(value))) {
     const replacement = substitute?.(value, way);
     if (replacement === undefined) throw refuse(way, `must be JSON, got ${kindOf(value)}`);
@@ -137,7 +137,7 @@ function copyObject(value: Record<string, unknown>, way: Way, substitute: Substi
   const copied: Record<string, unknown> = {};
   for (const key of Object.keys(value)) {
     if (key === "__proto__") throw refuse(way, "must not have a property __proto__");
-    if (value[key] !== undefined) copied[key] = copyAt(value[key], key, way, substitute);
+    if (value[key] !== undefined) copied[key.toWellFormed()] = copyAt(value[key], key, way, substitute);
   }
   return copied;
 }

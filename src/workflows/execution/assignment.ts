@@ -1,6 +1,6 @@
 /** From a step of a run to what its executor gets, directly or as a handoff message. */
 import { createHash } from "node:crypto";
-import { fieldMarksOf, withBuffers } from "../../../machines/state/buffer-marks.js";
+import { withBuffers } from "../../../machines/state/buffer-marks.js";
 import { INHERITED_TOKEN } from "../../../machines/workflows/inherited-keys.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
@@ -70,7 +70,6 @@ export function attemptId({ id, createdMs }: RunSummary, stepId: string, token: 
 export function toHandoff(assignment: Assignment, summary: RunSummary, path: string): HandoffMessage {
   const { runId, stepId, step, input, previousResults, variables, workflowContext: shared, ...numbers } = assignment;
   const { type = step.id, agentId = step.node ?? type, description = stepId } = step;
-  const $buffers = fieldMarksOf({ input, previousResults });
   return HandoffProtocol.create({
     handoffId: attemptId(summary, stepId, assignment.token),
     timestamp: new Date(summary.updatedMs).toISOString(),
@@ -82,7 +81,7 @@ export function toHandoff(assignment: Assignment, summary: RunSummary, path: str
     taskDescription: description,
     context: { input, previousResults, variables, shared },
     progress: { completedSteps: summary.progress.ended, totalSteps: summary.progress.total },
-    metadata: { stepId, step: { ...step, map: undefined, input: undefined }, ...numbers, $buffers },
+    metadata: { stepId, step: { ...step, map: undefined, input: undefined }, ...numbers },
   });
 }
 

@@ -219,7 +219,7 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     "undefined-dropped",
     "a reload drops the fields that are undefined",
     "src/actors/statechart/snapshot-codec.ts",
-    "if (!hasOmitted && !hasBuffers) return bytes;",
+    "if (!hasOmitted && shared.length === 0) return bytes;",
     "return bytes;",
   ],
   [

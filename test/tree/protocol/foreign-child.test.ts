@@ -477,6 +477,23 @@ describe("a child from the document", () => {
     expect(shop.child("a")?.status?.syncVersion).toBe(1);
   });
 
+  test("gets ordinary bytes for a Buffer, while a full child beside it gets the Buffer", async () => {
+    const world = new World();
+    const kindOf = (input: unknown): string => (input as { file: object }).file.constructor.name;
+    const shop = world.node({ path: "shop", children: [{ id: "a" }, { id: "b" }] });
+    const hex = (input: unknown): string => Buffer.from((input as { file: Uint8Array }).file).toString("hex");
+    const plain = foreign(world, "a", { commands: { look: hex } });
+    const full = world.node({ path: "shop.b", commands: { look: kindOf } });
+    plain.start();
+    await world.up(shop, full);
+    const value = { file: Buffer.from("hi") };
+    shop.synchronize(value);
+    const outcomes = await world.settle(shop.fanOut("*", "look", value, { idempotent: true }).outcomes);
+    const values = Object.fromEntries(outcomes.map((each) => [each.target, each.status === "completed" && each.value]));
+    expect(values).toEqual({ a: "6869", b: "Buffer" });
+    expect([plain.documents.map(hex), kindOf(full.synced?.document)]).toEqual([["6869"], "Buffer"]);
+  });
+
   test("keeps its epoch under a restarted parent", async () => {
     const world = new World();
     const { shop, child } = await pair(world);

@@ -28,7 +28,12 @@ export function testRuns(open: OpenBackend): void {
     const id = await flows.create(steps, { variables: { n: 7 } });
     expect(await flows.get(id)).toMatchObject({ status: "pending", version: 1, progress: { ended: 0, total: 4 } });
     const state = await flows.execute(id);
-    expect(state).toMatchObject({ status: "completed", output: { d: [7, odd] }, owner: null, progress: { ended: 4 } });
+    expect(state).toMatchObject({
+      status: "completed",
+      output: { d: [7, odd.toWellFormed()] },
+      owner: null,
+      progress: { ended: 4 },
+    });
     expect(await flows.get(id)).toEqual(state);
     expect(await flows.get(id, { version: state.version })).toEqual(state);
     expect(await flows.execute(id)).toEqual(state);

@@ -93,7 +93,7 @@ function testReaders(open: OpenBackend): void {
     ]);
   });
 
-  it("keeps a Buffer that is set by hand, mapped over or returned by a child, but not one in a variable", async () => {
+  it("keeps a Buffer that is set by hand, mapped over, returned by a child or in a variable", async () => {
     const { flows } = await openStage(open, { executors });
     const { scan } = RESULT;
     const steps = [
@@ -108,7 +108,7 @@ function testReaders(open: OpenBackend): void {
     expect((await flows.get(id)).output).toStrictEqual({
       each: [scan],
       child: { row: RESULT },
-      given: new Uint8Array(scan),
+      given: scan,
     });
   });
 
