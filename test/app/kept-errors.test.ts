@@ -11,7 +11,7 @@ import {
   task,
   taskFailureOf,
 } from "../../src/app.js";
-import { createNode, contract, failureOf, memoryTransport, serve } from "../../src/index.js";
+import { createNode, contract, failureOf, memoryTransport } from "../../src/index.js";
 import { shopOn } from "./storages.js";
 
 type Declined = { DECLINED: { reason: string; until: Date } };
@@ -76,7 +76,7 @@ it("narrows a call's kept error with failureOf", async () => {
   await using node = createNode({
     path: "bank",
     transport: memoryTransport(),
-    serve: [serve(bank, { charge: decline })],
+    serve: [bank.implement({ charge: decline })],
   });
   await node.start();
   const machine = keeping(

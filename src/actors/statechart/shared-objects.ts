@@ -37,12 +37,25 @@ export function restoreSharedObjects(root: object, shared: SharedObjects): void 
 }
 
 function searchMachine({ context, children }: Stored, holder: Place | null, found: [Path, Path][]): void {
-  if (isObject(context)) search(context, { key: "context", holder }, new Map(), found);
+  if (isObject(context) && hasRepeat(context, new Set())) search(context, { key: "context", holder }, new Map(), found);
   for (const id in children) {
     const snapshot = children[id]?.snapshot;
     const place = { key: "snapshot", holder: { key: id, holder: { key: "children", holder } } };
     if (isObject(snapshot)) searchMachine(snapshot, place, found);
   }
+}
+
+/** Most contexts have no repetition, and this walk keeps no places. */
+function hasRepeat(value: object, seen: Set<object>): boolean {
+  const { size } = seen;
+  if (seen.add(value).size === size) return true;
+  if (Array.isArray(value)) return value.some((part) => isObject(part) && hasRepeat(part, seen));
+  if (ArrayBuffer.isView(value)) return false;
+  for (const key in value) {
+    const part = (value as Fields)[key];
+    if (isObject(part) && hasRepeat(part, seen)) return true;
+  }
+  return false;
 }
 
 function search(value: object, place: Place, places: Map<object, Place>, found: [Path, Path][]): void {

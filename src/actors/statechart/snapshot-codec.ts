@@ -104,7 +104,8 @@ export function encodeSnapshot(
 
 /**
  * Appends what the codec has lost. Call this right after encoding; `root` has the fields of the snapshot that were encoded.
- * What does not fit into `bytesMax` is left out, the shared objects first.
+ * Shared objects are left out if they do not fit into `bytesMax`. The `undefined` fields never are, because a missing field
+ * would be filled as a new one.
  */
 function withAnnotations(bytes: Uint8Array, root: object, bytesMax: number): Uint8Array {
   const { hasOmitted } = encoder;
@@ -112,7 +113,7 @@ function withAnnotations(bytes: Uint8Array, root: object, bytesMax: number): Uin
   if (!hasOmitted && shared.length === 0) return bytes;
   const fields = hasOmitted ? findUndefinedFields(root).filter(([{ length }]) => length > 0) : [];
   const whole = shared.length === 0 ? null : append(bytes, [fields, null, shared], bytesMax);
-  return whole ?? append(bytes, [fields], bytesMax) ?? bytes;
+  return whole ?? (fields.length === 0 ? null : append(bytes, [fields], Infinity)) ?? bytes;
 }
 
 /** Returns a `Layout` of three elements with further ones, or null if they do not fit. */
