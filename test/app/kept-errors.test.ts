@@ -76,8 +76,8 @@ it("narrows a call's kept error with failureOf", async () => {
   await using node = createNode({
     path: "bank",
     transport: memoryTransport(),
-    serve: [bank.implement({ charge: decline })],
   });
+  node.serve(bank, { charge: decline });
   await node.start();
   const machine = keeping(
     fromPromise(() => node.call("bank", bank.charge, undefined)),
