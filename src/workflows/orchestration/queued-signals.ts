@@ -6,7 +6,7 @@
  * WQ2. The signals for one run are applied in the order of the queue. A run that fails holds up no other.
  */
 import { advance } from "../../../machines/workflows/advance.js";
-import { signal } from "../../../machines/workflows/control.js";
+import { signal, signalInTime } from "../../../machines/workflows/control.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { decodeRecord, encodeRecord } from "../../../machines/workflows/typed-values.js";
 import { OrchestrationError } from "../../base/errors.js";
@@ -55,7 +55,7 @@ export async function queueSignal(
   const queued = { ...sent, createdMs: run.summary.createdMs };
   run.nowMs = wallMs(node.clock);
   advance(run);
-  const outcome = apply(run, queued);
+  const outcome = apply(run, queued, signal);
   if (outcome !== true) throw outcome;
   await scoped.add(encodeRecord(queued), writes);
 }
@@ -82,7 +82,7 @@ async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSig
   const decoded = decodeRecord(stored);
   const { id, name, key } = decoded;
   try {
-    await port.write(id, { apply: (run) => apply(run, decoded), writes: [queue.removal(key)] }); // WQ1
+    await port.write(id, { apply: (run) => apply(run, decoded, signalInTime), writes: [queue.removal(key)] }); // WQ1
   } catch (error) {
     if (codeOf(error) === SIGNAL_TAKEN) return;
     if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND"].includes(codeOf(error))) throw error;
@@ -92,9 +92,9 @@ async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSig
   }
 }
 
-function apply(run: Run, queued: QueuedSignal): true | Error {
+function apply(run: Run, queued: QueuedSignal, deliver: typeof signal): true | Error {
   const { id, createdMs, name, value } = queued;
   if (run.summary.createdMs !== createdMs) return runNotFound(id);
-  const why = signal(run, name, value, queued);
+  const why = deliver(run, name, value, queued);
   return why === null || new OrchestrationError("WORKFLOW_REFUSED", `cannot signal run ${id}: ${why}`);
 }

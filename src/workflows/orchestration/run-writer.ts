@@ -18,6 +18,7 @@ import { pauseAfterMs, wallMs } from "../execution/waiting.js";
 import { sleep } from "../../base/async/sleep.js";
 import type { Commit, CommitOutcome, StateManager, UserWrite } from "../state/state-manager.js";
 import type { RunEvictor } from "./run-evictor.js";
+import { applySignalsInTime, hasOverdueSignalWait } from "./signals-in-time.js";
 
 export interface Operation {
   /** Decides, perhaps several times. False if it has nothing to do; an error refuses it, and has changed nothing. */
@@ -132,6 +133,9 @@ export class RunWriter {
     if (!isKnown && !isNew) await this.#load();
     const run = (this.#run ??= this.#create(batch));
     if (run === null) return this.#missing(batch);
+    const { clock, state } = this.#port;
+    run.nowMs = wallMs(clock);
+    const removals = state.signals && hasOverdueSignalWait(run) ? await applySignalsInTime(run, state.signals) : []; // WQ3
     const results = this.#apply(run, batch);
     if (isKnown && results.some((result, place) => result !== true && batch[place]?.caller !== undefined))
       return this.#forget(); // WK4
@@ -140,7 +144,7 @@ export class RunWriter {
     if (change !== null) run.summary = this.#listener.summarize(run);
     const writing = batch.filter((operation, place) => results[place] === true && hasWrites(operation));
     if (change === null) await this.#unreserve();
-    else if (!(await this.#commit(run, change, writing))) return this.#forget();
+    else if (!(await this.#commit(run, change, writing, removals))) return this.#forget();
     if (change !== null) this.#listener.committed(run, change);
     this.#isContended = false;
     this.#failures = 0;
@@ -162,7 +166,6 @@ export class RunWriter {
   }
 
   #apply(run: Run, batch: readonly Operation[]): readonly (boolean | Error)[] {
-    run.nowMs = wallMs(this.#port.clock);
     advance(run);
     return batch.map((operation) => {
       const result = operation.apply(run);
@@ -200,8 +203,13 @@ export class RunWriter {
     this.#isReserved = false;
   }
 
-  async #commit({ summary }: Run, change: RunChange, writing: readonly Operation[]): Promise<boolean> {
-    const writes = writing.flatMap((operation) => operation.writes ?? []);
+  async #commit(
+    { summary }: Run,
+    change: RunChange,
+    writing: readonly Operation[],
+    ownWrites: readonly UserWrite[],
+  ): Promise<boolean> {
+    const writes = writing.flatMap((operation) => operation.writes ?? []).concat(ownWrites);
     const outcome = await this.#write({
       summary,
       change,

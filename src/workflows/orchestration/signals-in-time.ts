@@ -1,0 +1,39 @@
+/**
+ * Keeps a timeout from overtaking a signal that waits in the queue of `queued-signals.ts`, as it does while no
+ * orchestrator runs. The call that queued a signal has checked the deadline, so every queued signal is in time.
+ *
+ * WQ3. Before a step's wait for a signal times out, the queued signals of its run are applied. The queue is read after
+ *      the deadline, so it has every signal that was committed before.
+ */
+import { advance } from "../../../machines/workflows/advance.js";
+import { signalInTime } from "../../../machines/workflows/control.js";
+import type { Run } from "../../../machines/workflows/run.js";
+import { decodeRecord } from "../../../machines/workflows/typed-values.js";
+import type { SignalQueue, UserWrite } from "../state/state-manager.js";
+
+/** Whether a step's wait for a signal has reached its deadline at the run's time. */
+export function hasOverdueSignalWait({ steps, nowMs }: Run): boolean {
+  if ((steps.nextAlarmed?.alarmMs ?? Infinity) > nowMs) return false;
+  if (![...steps.waits.keys()].some(isSignalWait)) return false;
+  return [...steps.byId.values()].some((step) => step.alarmMs <= nowMs && step.waitsFor.some(isSignalWait));
+}
+
+/**
+ * Applies the run's queued signals, and returns the writes that take them from the queue. Call it only with a run that
+ * is loaded already: if another writer applies one of them first, this commit then loses by its version.
+ * A signal that the run rejects stays queued, so that `applyQueuedSignals` reports it.
+ */
+export async function applySignalsInTime(run: Run, queue: SignalQueue): Promise<readonly UserWrite[]> {
+  const removals: UserWrite[] = [];
+  for (const stored of await queue.ofRun(run.summary.id)) {
+    const queued = decodeRecord(stored);
+    if (queued.createdMs !== run.summary.createdMs) continue;
+    advance(run);
+    if (signalInTime(run, queued.name, queued.value, queued) === null) removals.push(queue.removalIfQueued(queued.key));
+  }
+  return removals;
+}
+
+function isSignalWait(waitsFor: string): boolean {
+  return waitsFor.startsWith("signal:");
+}
