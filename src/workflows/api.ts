@@ -47,15 +47,14 @@ export interface Workflows extends AsyncDisposable {
   of<Types extends WorkflowTypes>(workflow: DeclaredWorkflow<Types>): TypedRuns<Types>;
   /** Validates a workflow and the options of a run as `create` does, but stores nothing. Returns the workflow as plain data. */
   check(workflow: Workflow | DeclaredWorkflow, options?: RunOptions & WaitOptions): Promise<Workflow>;
-  /** Creates a run that waits for `execute` or `resume`, and returns its id. @throws DependencyError */
+  /** Creates a run that waits for `execute` or `resume`, and returns its id. @throws DependencyError, IdConflictError */
   create(workflow: Workflow, options?: RunOptions & WaitOptions): Promise<string>;
   /** Starts a run that `create` made, and waits for it as `result` does. */
   execute(id: string, options?: WaitOptions): Promise<WorkflowState>;
   /**
-   * Starts a run in the background, and returns its id. If the id belongs to a run of another workflow, this call and
-   * `create` leave that run alone and log `workflows.idConflict`. Versions of a workflow count as the same workflow.
+   * Starts a run in the background, and returns its id. Versions of a workflow count as the same workflow.
    *
-   * @throws DependencyError
+   * @throws DependencyError; IdConflictError if the id belongs to another workflow
    */
   start(workflow: Workflow, options?: RunOptions & WaitOptions): Promise<string>;
   /** Starts a run, and waits for it as `result` does. @throws IdConflictError if the id belongs to another workflow */

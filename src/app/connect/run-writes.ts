@@ -1,8 +1,7 @@
 /** Starts and signals runs for `connectApp`, as an orchestrator does in a transaction. */
 import { randomUUID } from "node:crypto";
 import { waitOptionsOf } from "../../base/async/deadline.js";
-import { IdConflictError, InvalidOptionError } from "../../base/errors.js";
-import { surface } from "../../base/mishaps.js";
+import { InvalidOptionError } from "../../base/errors.js";
 import { joinTransaction } from "../../base/postgres/joined-transaction.js";
 import type { SqlSession } from "../../base/postgres/session.js";
 import { realClock } from "../../base/time/real-clock.js";
@@ -38,9 +37,7 @@ export function runWrites(writer: Writer): Pick<Workflows, "start" | "signal"> {
       const wish = { ...options, id, workflow: checkWorkflow(workflow), parent: null, isStarted: true };
       const creator = { node, options: { ...RUN_DEFAULTS, state } };
       const run = (session: SqlSession): Promise<void> =>
-        createInTransaction(creator, { ...wish, transaction: session }, path).catch((error: unknown) =>
-          warnOfConflict(writer, error),
-        );
+        createInTransaction(creator, { ...wish, transaction: session }, path);
       const wait = waitOptionsOf(options);
       await writer.write({ what: "the new run", ledger: WORKFLOW_LEDGER, transaction, wait, isRepeatable: true, run });
       return id;
@@ -67,12 +64,4 @@ function checkWrites({ writes = [], transaction }: Pick<RunOptions, "writes" | "
   if (writes.length === 0 || transaction !== undefined) return;
   const problem = "so begin a transaction, and give it as the option transaction";
   throw new InvalidOptionError("writes", undefined, "left out with connectApp unless there is a transaction", problem);
-}
-
-/** As under `startApp`, the call leaves a run of another workflow alone, and resolves. */
-function warnOfConflict({ logger, path }: Writer, error: unknown): void {
-  if (!(error instanceof IdConflictError)) throw error;
-  if (logger === null) return surface(error, "no run was started");
-  const { id: runId, existing, requested, message } = error;
-  logger.warn({ event: "workflows.idConflict", path, runId, existing, requested }, message);
 }

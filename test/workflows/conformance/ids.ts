@@ -1,20 +1,11 @@
 /** An id that is used twice. */
 import { expect, it } from "vitest";
-import type { Logger } from "../../../src/index.js";
 import { type OpenBackend, openStage } from "./stage.js";
 
 const fulfil = { name: "fulfil", steps: [{ id: "ship" }] };
 const reimburse = { name: "reimburse", steps: [{ id: "refund" }] };
 const executors = { ship: () => "parcel", refund: () => "money" };
 const CONFLICT = { existing: "fulfil", requested: "reimburse" };
-
-export function conflictLogger(): { readonly logger: Logger; readonly conflicts: readonly object[] } {
-  const conflicts: object[] = [];
-  const warn = (fields: object): void => {
-    if ("event" in fields && fields.event === "workflows.idConflict") conflicts.push(fields);
-  };
-  return { logger: { debug: () => {}, info: () => {}, warn, error: () => {} }, conflicts };
-}
 
 export function testIds(open: OpenBackend): void {
   it("rejects run() with the id of another workflow's run, and accepts another version", async () => {
@@ -27,12 +18,12 @@ export function testIds(open: OpenBackend): void {
     expect(output).toEqual({ ship: "parcel" });
   });
 
-  it("warns at create() and start() with the id of another workflow's run, and leaves that run alone", async () => {
-    const { logger, conflicts } = conflictLogger();
-    const { flows, effect, effects } = await openStage(open, { executors }, { logger });
-    for (const workflow of [fulfil, fulfil, reimburse]) await flows.create(workflow, { id: "7" });
-    expect(await flows.start(reimburse, { id: "7", writes: [effect("refunded")] })).toBe("7");
+  it("rejects create() and start() with the id of another workflow's run, and leaves that run alone", async () => {
+    const { flows, effect, effects } = await openStage(open, { executors });
+    for (const workflow of [fulfil, fulfil]) await flows.create(workflow, { id: "7" });
+    await expect(flows.create(reimburse, { id: "7" })).rejects.toMatchObject(CONFLICT);
+    await expect(flows.start(reimburse, { id: "7", writes: [effect("refunded")] })).rejects.toMatchObject(CONFLICT);
     expect(await flows.get("7")).toMatchObject({ name: "fulfil", status: "pending", version: 1 });
-    expect([conflicts, await effects()]).toMatchObject([[CONFLICT, CONFLICT], []]);
+    expect(await effects()).toEqual([]);
   });
 }
