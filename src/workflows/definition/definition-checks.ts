@@ -22,6 +22,7 @@ import { isDate } from "../../base/realms.js";
 import { text } from "../../coordination/client/request-checks.js";
 import { toWish } from "../../tasks/task-options.js";
 import { anything, between, type Check, duration, fields, listOf, rule, words } from "./fields.js";
+import { rejectDeadSteps } from "./dead-step-check.js";
 import { checkName, copyJson, copyTyped, type Path } from "./json.js";
 import { checkSize } from "./size.js";
 
@@ -121,6 +122,13 @@ interface Siblings {
 
 /** A copy of it. @throws InvalidOptionError, InvalidPathError, UnsupportedPayloadError, DependencyError */
 export function checkWorkflow(workflow: Workflow): WorkflowDefinition | WorkflowName {
+  const checked = checkStoredWorkflow(workflow);
+  rejectDeadSteps("workflow", checked);
+  return checked;
+}
+
+/** As `checkWorkflow`, for the definition of a stored run or schedule, which goes on even with a step that can never run. */
+export function checkStoredWorkflow(workflow: Workflow): WorkflowDefinition | WorkflowName {
   const copied = copyJson("workflow", toObject(workflow), copyLiteral, checkSize);
   check("workflow", copied);
   return copied;

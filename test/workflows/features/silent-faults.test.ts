@@ -2,6 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { type App, snooze } from "../../../src/app.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
+import { createRun } from "../../../src/schedules/runs.js";
 import { testApp } from "../../../src/testing/index.js";
 import { type Executors, sequential } from "../../../src/workflows.js";
 import { recorder } from "../../app/shop.js";
@@ -92,20 +93,47 @@ test.for([
   expect([(await ended(id)).status, charges.size - before]).toEqual(["completed", count]);
 });
 
-test.for([
-  [{}, ["book"]],
-  [{ trigger: "none_failed" }, []],
-  [{ dependencies: ["ship", "mail"] }, []],
-] as const)("a step that joins branches with %j is warned of once: %j", async ([more, expected]) => {
-  await using shop = await startShop({ ship() {}, mail() {}, book() {}, archive() {} });
-  const steps = [
-    { id: "review", firstOf: ["approved", "rejected"] },
-    { id: "ship", when: { review: "approved" } },
-    { id: "refund", when: { review: "rejected" } },
-    { id: "mail", when: { review: ["approved", "rejected"] } },
-    { id: "book", dependencies: ["ship", "refund"], ...more },
-    { id: "archive", dependencies: ["book"] },
+const branches = (join: object = {}) => [
+  { id: "review", firstOf: ["approved", "rejected"], timeoutMs: 1_000 },
+  { id: "ship", when: { review: "approved" } },
+  { id: "refund", when: { review: "rejected" } },
+  { id: "mail", when: { review: ["approved", "rejected"] } },
+  { id: "book", dependencies: ["ship", "refund"], ...join },
+  { id: "archive", dependencies: ["book"] },
+];
+
+test.for([{ trigger: "none_failed" }, { dependencies: ["ship", "mail"] }])(
+  "a step may join branches with %j",
+  async (join) => {
+    await using shop = await startShop();
+    expect(await shop.flows.start(branches(join), { id: "order" })).toBe("order");
+  },
+);
+
+test("a step that can never run is rejected wherever a definition is given", async () => {
+  await using shop = await startShop();
+  const { app, flows } = shop;
+  const workflow = { name: "order", steps: branches() };
+  const id = await flows.start([{ id: "wait", signal: "go" }]);
+  const calls = [
+    () => flows.start(workflow),
+    () => flows.define(workflow),
+    () => flows.check(workflow),
+    () => flows.start([{ id: "child", workflow: branches() }]),
+    () => flows.rerun(id, { workflow }),
+    () => app.schedules.declare("nightly", { cron: "0 3 * * *", workflow }),
   ];
-  for (const id of ["first", "second"]) await shop.flows.start(steps, { id });
-  expect(shop.logged("step.neverRuns").map((message) => message.split(" ")[1])).toEqual(expected);
+  for (const call of calls) await expect(call()).rejects.toThrow(/steps\[book\]\.trigger.*can never run/);
+  await expect(flows.start("order")).rejects.toMatchObject({ code: "WORKFLOW_NOT_FOUND" });
+});
+
+test("a stored schedule with such a step still creates its runs, and they can be re-run", async () => {
+  await using shop = await startShop({ ship() {} });
+  const { flows } = shop;
+  const work = { tick: { id: "tick", atMs: 0 }, overlap: "skip", previous: [], abandoned: null } as never;
+  await createRun(flows, "nightly", work, { workflow: branches(), options: {} }, new Set());
+  await flows.resume("tick");
+  await flows.rerun("tick", { inputs: { ship: "express" } });
+  await shop.app.pass(2_000);
+  expect((await flows.get("tick")).status).toBe("completed");
 });
