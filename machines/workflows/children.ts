@@ -11,7 +11,7 @@ import { cancel, type CancelOptions } from "./control.js";
 import { hasEnded } from "./lifecycles.js";
 import type { Recall, RunSummary, StepRecord } from "./records.js";
 import { rerun } from "./rewind.js";
-import type { Run } from "./run.js";
+import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import { childUndoError } from "./undo-steps.js";
 import { retryUndo } from "./undo.js";
@@ -60,18 +60,20 @@ export function cancelChild(child: Run, options: CancelOptions): boolean {
   return !hasEnded(child) && cancel(child, options) === null;
 }
 
-/** Adds to the outcome of a `start` or `resume` order whether the child has steps to undo, a failed undo or an unknown outcome. */
+/** Adds to the outcome of a `start` or `resume` order whether the child has steps to undo, a failed or uncertain undo, or an unknown outcome. */
 export function withChildUndo(
   end: AttemptOutcome,
   { id, undo, isUndoable, hasUnknownOutcome }: ChildEnd,
 ): AttemptOutcome {
   const outcome = hasUnknownOutcome === true ? { ...end, hasUnknownOutcome } : end;
   if (undo === "failed") return { ...outcome, failedChildId: id };
+  if (undo === "uncertain") return { ...outcome, hasUncertainChild: true };
   return outcome.status === "completed" && isUndoable === true ? { ...outcome, isUndoable } : outcome;
 }
 
 /** The outcome of an `undo` order, from the summary of the child once it has ended. */
 export function undoOutcome({ id, undo }: ChildEnd): AttemptOutcome {
+  if (undo === "uncertain") return { status: "completed", hasUncertainChild: true };
   if (undo !== "failed") return { status: "completed" };
   return { status: "failed", error: childUndoError({ id }) };
 }
@@ -82,20 +84,22 @@ export function recallKey({ step, token }: Recall): string {
 
 /**
  * Closes recalls, given by `recallKey` with the end of their child, or null if no end was awaited. A step whose child
- * has failed to undo its steps keeps that child in its record. Returns false if none of the recalls is open.
+ * has failed to undo its steps keeps that child in its record, and an uncertain undo is noted there too.
+ * Returns false if none of the recalls is open.
  */
 export function settleRecalls(run: Run, ends: ReadonlyMap<string, ChildEnd | null>): boolean {
   const settled = run.recalls.filter((recall) => ends.has(recallKey(recall)));
   const rewritten: StepRecord[] = [];
   for (const recall of settled) {
     const child = ends.get(recallKey(recall));
-    if (child?.undo !== "failed") continue;
-    const failedChild = { id: child.id, token: recall.token };
+    if (child?.undo !== "failed" && child?.undo !== "uncertain") continue;
+    const fields: StepFields =
+      child.undo === "failed" ? { failedChild: { id: child.id, token: recall.token } } : { hasUncertainChild: true };
     const step = run.steps.byId.get(recall.step);
     const record = step?.record ?? run.steps.strays.get(recall.step);
     run.requireFormat();
-    if (step !== undefined && !hasEnded(step.record)) run.amend(step, { failedChild });
-    else if (record !== undefined) rewritten.push({ ...record, failedChild });
+    if (step !== undefined && !hasEnded(step.record)) run.amend(step, fields);
+    else if (record !== undefined) rewritten.push({ ...record, ...fields });
   }
   if (rewritten.length > 0) run.rewrite(run.plan, rewritten);
   if (settled.length > 0) run.closeRecalls((recall) => ends.has(recallKey(recall)));

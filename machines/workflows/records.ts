@@ -31,8 +31,11 @@ export interface Inherited {
   readonly childIds?: readonly string[];
 }
 
-/** How far the compensation of a run is. */
-export type UndoStatus = "running" | "completed" | "failed";
+/**
+ * How far the compensation of a run is. `uncertain`: a step with an `undo` may have had its effect without completing,
+ * such as a payment that timed out, so that undo has not run.
+ */
+export type UndoStatus = "running" | "completed" | "failed" | "uncertain";
 
 /** Keeps a run until the durable actor that started it has released it. */
 export interface RunHold {
@@ -89,7 +92,7 @@ export interface RunSummary {
   readonly startedMs?: number | null;
   /** The version of its definition, if that has one. */
   readonly definitionVersion?: number;
-  /** Present once the run has begun to undo its completed steps. */
+  /** Present once the run has begun to undo its completed steps, or has ended with an uncertain undo. */
   readonly undo?: UndoStatus;
   /** The run has completed, and has steps that its parent run can have undone. */
   readonly isUndoable?: boolean;
@@ -161,6 +164,8 @@ export interface StepRecord {
   readonly childToken?: number | undefined;
   /** A child workflow of this step that ended with a failed undo. The step does not start while it has one. */
   readonly failedChild?: FailedChild | undefined;
+  /** A child workflow of this step has ended with an uncertain undo. A re-run of the step clears this. */
+  readonly hasUncertainChild?: true | undefined;
   /** Present once an attempt has ended without telling whether it had its effect. */
   readonly unknownOutcome?: UnknownOutcome | undefined;
   /** In the child workflow that it resumes, steps with an unknown outcome get new idempotency keys. */

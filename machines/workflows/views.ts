@@ -11,7 +11,7 @@ import { partOf } from "./references.js";
 import type { Run } from "./run.js";
 import type { Step } from "./step.js";
 import { formatTime } from "./times.js";
-import { UNCERTAIN_UNDO_TEXT, uncertainUndosOf } from "./uncertain-undos.js";
+import { UNCERTAIN_UNDO_TEXT, uncertainUndosOf, withUndoStatus } from "./uncertain-undos.js";
 import { unmetCondition } from "./waits.js";
 
 type Shown = "id" | "status" | "result" | "error" | "progress" | "reason" | "by" | "startedMs" | "endedMs";
@@ -47,12 +47,17 @@ export interface WorkflowState extends RunSummary {
   readonly output: Values;
 }
 
+/** Adds to a stored summary what is derived on reading. */
+export function shownSummary(stored: RunSummary): RunSummary {
+  return withUndoStatus(withAwaited(stored));
+}
+
 export function stateOf(run: Run): WorkflowState {
   const all = [...run.steps.byId.values()];
   const { status, createdMs, startedMs = status === "pending" ? null : createdMs } = run.summary;
   const steps: Record<string, StepState> = {};
   for (const step of all) steps[step.id] = stepStateOf(step);
-  return Object.assign({}, withAwaited(run.summary), {
+  return Object.assign({}, shownSummary(run.summary), {
     definition: run.plan.definition,
     variables: run.plan.variables,
     context: run.plan.context,

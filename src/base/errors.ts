@@ -837,7 +837,7 @@ export class ExecutionError extends OrchestrationError {
   readonly workflow: string | undefined;
   /** The error of the first step that failed the run. */
   readonly failure: StepError | undefined;
-  /** How the undoing of its completed steps ended, if any were undone. */
+  /** How the undoing of its completed steps ended, if any were undone, or `"uncertain"` if a step's effect may remain. */
   readonly undo: WorkflowState["undo"];
 
   constructor({

@@ -1,11 +1,13 @@
 /** A run that looks settled says what it has left open, and a retry keeps what its user has asked for. In virtual time. */
 import { expect, test, vi } from "vitest";
+import type { RunSummary } from "../../../machines/workflows/records.js";
+import { shownSummary } from "../../../machines/workflows/views.js";
 import { type App, snooze } from "../../../src/app.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { createRun } from "../../../src/schedules/runs.js";
 import { testApp } from "../../../src/testing/index.js";
 import { type Executors, sequential } from "../../../src/workflows.js";
-import { recorder } from "../../app/shop.js";
+import { needsOperator } from "../../../src/workflows/orchestration/retention.js";
 import { orchestrated } from "../kit.js";
 
 const WEEK_MS = 7 * 86_400_000;
@@ -13,10 +15,9 @@ const PAY = { id: "pay", undo: "refund" };
 const failWith = (fields: object) => () => Promise.reject(Object.assign(new Error("no"), fields));
 
 async function startShop(executors: Executors = {}) {
-  const { logger, warnings } = recorder();
-  const app = await testApp({ name: "shop", logger, workflows: { executors: { refund() {}, ...executors } } });
-  const logged = (name: string) => warnings.filter(({ event }) => event === name).map(({ message }) => message);
-  return { app, flows: app.workflows, logged, [Symbol.asyncDispose]: () => app.stop() };
+  const workflows = { executors: { refund() {}, ...executors }, retention: { endedMs: 60_000 } };
+  const app = await testApp({ name: "shop", logger: "silent", workflows });
+  return { app, flows: app.workflows, [Symbol.asyncDispose]: () => app.stop() };
 }
 
 async function problemsOf({ node }: App): Promise<readonly string[]> {
@@ -24,18 +25,41 @@ async function problemsOf({ node }: App): Promise<readonly string[]> {
   return problems.map(({ text }) => text).filter((text) => text.includes("uncertain"));
 }
 
-test("a payment in doubt is logged, explained, and listed for a week", async () => {
-  const refund = vi.fn();
-  await using shop = await startShop({ pay: failWith({ code: "ECONNRESET" }), refund });
-  const { app, flows, logged } = shop;
-  await expect(flows.run([PAY], { id: "late" })).rejects.toThrow("no");
-  expect(logged("step.notUndone")).toEqual([expect.stringContaining("step pay of run late may have had its effect")]);
+test("a payment in doubt makes the undo uncertain, and its run is kept and listed until it is deleted", async () => {
+  const [refund, release] = [vi.fn(), vi.fn()];
+  await using shop = await startShop({ reserve() {}, release, pay: failWith({ code: "ECONNRESET" }), refund });
+  const { app, flows } = shop;
+  const steps = sequential({ id: "reserve", undo: "release" }, PAY);
+  await expect(flows.run(steps, { id: "late" })).rejects.toMatchObject({ undo: "uncertain" });
   expect((await flows.explain("late")).explanation).toContain("step pay may have had its effect");
+  expect([release.mock.calls.length, refund.mock.calls.length]).toEqual([1, 0]);
+  await app.pass(2 * WEEK_MS);
+  expect(await flows.prune({ endedMax: 0 })).toBe(0);
+  expect(await flows.list()).toMatchObject([{ id: "late", undo: "uncertain" }]);
   expect(await problemsOf(app)).toEqual(["1 uncertain undo"]);
-  expect(refund).not.toHaveBeenCalled();
-  const laterMs = app.node.clock.wallNow() + WEEK_MS;
-  using _ = vi.spyOn(app.node.clock, "wallNow").mockReturnValue(laterMs);
-  expect(await problemsOf(app)).toEqual([]);
+  expect(await flows.delete("late")).toBe(true);
+});
+
+test.for([
+  ["has failed", { workflow: [{ id: "forever", undo: "echo", timeoutMs: 1_000 }] }],
+  ["has timed out", { workflow: [{ id: "forever", undo: "echo" }], timeoutMs: 1_000 }],
+] as const)("a parent's undo is uncertain if that of a child which %s is", async ([, child]) => {
+  const { flows, ended } = await orchestrated();
+  const id = await flows.start(sequential({ id: "echo", undo: "echo" }, { id: "child", ...child }));
+  expect(await ended(id)).toMatchObject({
+    status: "failed",
+    undo: "uncertain",
+    steps: { child: { status: "failed" } },
+  });
+  await flows.rerun(id, {
+    workflow: sequential({ id: "echo", undo: "echo" }, { id: "child", workflow: [{ id: "bad" }] }),
+  });
+  expect((await ended(id)).undo).toBe("completed");
+});
+
+test("a summary of release 0.12.0 with a step in doubt is shown as uncertain, and kept", () => {
+  const stored = { status: "failed", undo: "completed", waitsFor: ["outcome"] } as unknown as RunSummary;
+  expect([shownSummary(stored).undo, needsOperator(stored)]).toEqual(["uncertain", true]);
 });
 
 test("a re-run settles the doubt", async () => {
@@ -51,8 +75,8 @@ test.for([
   ["has no undo", { id: "pay" }, { code: "ECONNRESET" }],
 ] as const)("a payment that %s is not in doubt", async ([, step, fields]) => {
   await using shop = await startShop({ pay: failWith(fields) });
-  await expect(shop.flows.run([step])).rejects.toThrow("no");
-  expect([await problemsOf(shop.app), shop.logged("step.notUndone")]).toEqual([[], []]);
+  await expect(shop.flows.run([step])).rejects.toMatchObject({ undo: undefined });
+  expect(await problemsOf(shop.app)).toEqual([]);
 });
 
 test("a payment that a cancellation cuts off is in doubt", async () => {
@@ -60,7 +84,7 @@ test("a payment that a cancellation cuts off is in doubt", async () => {
   const id = await flows.start([{ id: "forever", undo: "echo" }]);
   await world.run(1_000);
   await flows.cancel(id, { mode: "immediate" });
-  expect(await ended(id)).toMatchObject({ status: "cancelled", waitsFor: ["outcome"] });
+  expect(await ended(id)).toMatchObject({ status: "cancelled", undo: "uncertain", waitsFor: ["outcome"] });
 });
 
 test.for([
