@@ -39,8 +39,8 @@ async function shop(options: WorkflowsOptions = {}) {
   return { ...stage, add, overfill, kept };
 }
 
-it("deletes only what a run needs: completed runs before failed ones, and the oldest first", async () => {
-  const { flows, add, overfill, kept } = await shop();
+it("deletes only what a run needs: the oldest completed runs first, and no recent failure", async () => {
+  const { flows, world, a, add, overfill, kept } = await shop();
   await add("failed-1", [{ id: "bad" }]);
   await add("failed-2", [{ id: "bad" }]);
   await add("done-1");
@@ -50,6 +50,11 @@ it("deletes only what a run needs: completed runs before failed ones, and the ol
   expect(await kept()).toEqual(["done-2", "failed-1", "failed-2"]);
   await add("done-3");
   await overfill(2.5 * RUN_BYTES);
+  await expect(flows.create(ECHO)).rejects.toThrow("STORE_FULL");
+  expect(await kept()).toEqual(["done-2", "done-3", "failed-1", "failed-2"]);
+  const laterMs = a.clock.wallNow() + 7 * 86_400_000;
+  using _ = vi.spyOn(a.clock, "wallNow").mockReturnValue(laterMs);
+  await world.run(2_000);
   await flows.create(ECHO);
   expect(await kept()).toEqual(["failed-2"]);
 });
@@ -183,21 +188,17 @@ it("admits a burst of starts from two processes", async () => {
   expect((await kept()).length).toBeGreaterThanOrEqual(3);
 });
 
-it.each([{ bytesMax: 20_000 }, { keysMax: 20 }])(
-  "admits actors' runs under testApp with %o, and warns once",
-  async (store) => {
-    const { logger, warnings } = recorder();
-    const invoke = { src: fromWorkflow(welcome), input: { name: "Ada" }, onDone: "greeted" };
-    const guest = actorKind("guest", createMachine({ initial: "new", states: { new: { invoke }, greeted: {} } }));
-    const hosted = { actors: [guest], workflows: { executors: { greet: () => "hello" } } };
-    await using app = await testApp({ name: "shop", logger, parts: { services: { store } }, ...hosted });
-    for (let count = 0; count < 25; count++) {
-      await app.actors.of(guest).create(`g-${count}`);
-      await app.actors.of(guest).until(`g-${count}`, "greeted");
-    }
-    expect(warnings.filter(({ event }) => event === "workflows.retentionCut")).toHaveLength(1);
-  },
-);
+it.each([{ bytesMax: 20_000 }, { keysMax: 20 }])("admits actors' runs under testApp with %o", async (store) => {
+  const invoke = { src: fromWorkflow(welcome), input: { name: "Ada" }, onDone: "greeted" };
+  const guest = actorKind("guest", createMachine({ initial: "new", states: { new: { invoke }, greeted: {} } }));
+  const hosted = { actors: [guest], workflows: { executors: { greet: () => "hello" } } };
+  await using app = await testApp({ name: "shop", logger: "silent", parts: { services: { store } }, ...hosted });
+  for (let count = 0; count < 25; count++) {
+    await app.actors.of(guest).create(`g-${count}`);
+    await app.actors.of(guest).until(`g-${count}`, "greeted");
+  }
+  expect((await app.workflows.list()).length).toBeLessThan(25);
+});
 
 it("rejects a burst of starts after one slow search, if the ended runs are too small", async () => {
   const { world, a, add, overfill } = await shop();

@@ -23,7 +23,7 @@ interface Creator<State = StateManager> {
   readonly options: Pick<ResolvedOptions, "maxParallel" | "valueBytesMax"> & { readonly state: State };
 }
 
-type Creation = Required<Pick<Operation, "apply" | "create" | "writes">>;
+type Creation = Required<Pick<Operation, "apply" | "create" | "writes" | "holdsId">>;
 type WritingCreator = Creator<Pick<StateManager, "checkWrite" | "inTransaction">>;
 
 export interface NewRun extends RunOptions {
@@ -33,6 +33,8 @@ export interface NewRun extends RunOptions {
   readonly parent: RunSummary | null;
   readonly ancestry?: Ancestry | undefined;
   readonly isStarted: boolean;
+  /** The caller gave the id, and may repeat it. */
+  readonly holdsId?: boolean;
 }
 
 /** A workflow that runs itself without end fails. */
@@ -72,6 +74,7 @@ async function creationFrom(
   let made: Run | null = null;
   return {
     writes,
+    holdsId: wish.holdsId === true,
     create: () => (made = Run.create({ ...identity, createdMs: wallMs(node.clock) }, plan, wish.ancestry)),
     apply: (run) => {
       // A re-run may have given the run a definition with another name.

@@ -11,7 +11,7 @@
 import { advance } from "../../../machines/workflows/advance.js";
 import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
-import { OrchestrationError, StateManagerError } from "../../base/errors.js";
+import { IdConflictError, OrchestrationError, StateManagerError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import type { Clock } from "../../base/time/clock.js";
 import { pauseAfterMs, wallMs } from "../execution/waiting.js";
@@ -25,6 +25,8 @@ export interface Operation {
   apply(run: Run): boolean | Error;
   /** The run, if there is none. */
   readonly create?: () => Run;
+  /** With `create`: the caller gave the id, which the run then holds for a while after a bound has deleted it. */
+  readonly holdsId?: boolean;
   /** Written with it, if it has done something. */
   readonly writes?: readonly UserWrite[];
   /** Takes its place if its writes fail. @default its caller gets their error */
@@ -56,6 +58,16 @@ export interface WriterListener {
   /** This is written; null if the run is not there. `change` is null if it was loaded, so that anything may differ. */
   written(run: Run | null, change: Pick<RunChange, "steps" | "events"> | null): void;
   rested(): void;
+}
+
+/** What a commit carries beside the change of its run. */
+interface Causes {
+  /** The operations whose writes go with it. */
+  readonly writing: readonly Operation[];
+  /** Of the queued signals that the writer has applied by itself. */
+  readonly removals: readonly UserWrite[];
+  /** The operation that has made the run, in its first commit. */
+  readonly creator: Operation | undefined;
 }
 
 /** Callers wait so long for a state that fails, and writers for another one's reservation, milliseconds. */
@@ -143,8 +155,9 @@ export class RunWriter {
     const change = run.takeChange(this.#port.id);
     if (change !== null) run.summary = this.#listener.summarize(run);
     const writing = batch.filter((operation, place) => results[place] === true && hasWrites(operation));
+    const creator = change?.version === 1 ? batch[0] : undefined;
     if (change === null) await this.#unreserve();
-    else if (!(await this.#commit(run, change, writing, removals))) return this.#forget();
+    else if (!(await this.#commit(run, change, { writing, removals, creator }))) return this.#forget();
     if (change !== null) this.#listener.committed(run, change);
     this.#isContended = false;
     this.#failures = 0;
@@ -203,20 +216,20 @@ export class RunWriter {
     this.#isReserved = false;
   }
 
-  async #commit(
-    { summary }: Run,
-    change: RunChange,
-    writing: readonly Operation[],
-    ownWrites: readonly UserWrite[],
-  ): Promise<boolean> {
-    const writes = writing.flatMap((operation) => operation.writes ?? []).concat(ownWrites);
+  async #commit({ summary }: Run, change: RunChange, { writing, removals, creator }: Causes): Promise<boolean> {
+    const writes = writing.flatMap((operation) => operation.writes ?? []).concat(removals);
     const outcome = await this.#write({
       summary,
       change,
       writes,
       cursor: this.#cursor,
       isReserved: this.#isReserved,
+      holdsId: creator?.holdsId === true,
     });
+    if (outcome.type === "conflict" && outcome.heldBy !== undefined && creator !== undefined) {
+      await this.#repeated(creator, { existing: outcome.heldBy, requested: summary.name });
+      return false;
+    }
     if (outcome.type === "refused") await this.#refused(outcome.error, writing);
     else this.#isReserved = false;
     if (outcome.type === "conflict") this.#isContended = true;
@@ -226,6 +239,17 @@ export class RunWriter {
     }
     if (outcome.type === "committed") this.#cursor = outcome.cursor;
     return outcome.type === "committed";
+  }
+
+  /** Answers a creation whose id a deleted run still holds, as if that run were there. */
+  async #repeated(creator: Operation, { existing, requested }: { existing: string; requested: string }): Promise<void> {
+    await this.#unreserve();
+    this.#isContended = false;
+    this.#answer(
+      creator,
+      existing === requested ? false : new IdConflictError("workflow", this.#id, existing, requested),
+    );
+    this.#listener.written(null, null);
   }
 
   #write(commit: Commit): Promise<CommitOutcome> {

@@ -8,6 +8,7 @@
  * `turn/<id>`       who has reserved it
  * `ended/<id>`      it is a child that has ended, and its parent may not know that yet
  * `held/<id>`       it has ended, and the actor that started it has not released it
+ * `deleted/<id>`    a bound has deleted it, and it still holds its id; see `store-tombstones.ts`
  * `undo:<key>/<id>` its actor has given it up, and it may still undo steps
  * `executor/<type>\n<id>`  it is parked until an orchestrator has this executor
  *
@@ -42,6 +43,7 @@ export const PARKED = 1;
 interface Mark {
   readonly layout: number;
   readonly dueMs: number | null;
+  readonly holdsId?: true;
 }
 
 /** The value of a key in an index. */
@@ -63,6 +65,8 @@ export interface Head {
   readonly position: number | null;
   /** False if a release without marks has written it. */
   readonly isMarked: boolean;
+  /** Its caller gave the id, so a bound that deletes the run leaves a tombstone. */
+  readonly holdsId: boolean;
   /** Empty before the first. */
   readonly page: string;
   readonly tail: Buffer;
@@ -91,6 +95,7 @@ export const runKey = (id: string): string => `${PREFIX}run/${id}`;
 export const turnKey = (id: string): string => `${PREFIX}turn/${id}`;
 export const endedKey = (id: string): string => `${PREFIX}ended/${id}`;
 export const heldKey = (id: string): string => `${PREFIX}held/${id}`;
+export const tombstoneKey = (id: string): string => `${PREFIX}deleted/${id}`;
 export const undoKey = (mark: string, id: string): string => `${PREFIX}${mark}/${id}`;
 export const executorPrefix = (type: string): string => `${PREFIX}executor/${type}\n`;
 export const familyOf = (format = 1): string => (format === 1 ? "" : String(format === 4 ? 3 : format));
@@ -136,19 +141,26 @@ export function readHead({ key, value, revision }: StoreVersion): Head {
     );
   const summary = mark === undefined ? stored : { ...stored, dueMs: mark.dueMs };
   const isMarked = mark !== undefined;
-  return { summary, position: stored.dueMs, isMarked, page, tail: bytes.subarray(end + 1), revision };
+  const holdsId = mark?.holdsId === true;
+  return { summary, position: stored.dueMs, isMarked, holdsId, page, tail: bytes.subarray(end + 1), revision };
 }
 
 /** The tail stays bytes: each commit would encode all of it again. */
-function writeHead({ summary, position }: Placed, page: string, kept: Buffer, line: string) {
+function writeHead(
+  { summary, position, holdsId }: Placed & Pick<Head, "holdsId">,
+  page: string,
+  kept: Buffer,
+  line: string,
+) {
   const stored = position === summary.dueMs ? summary : { ...summary, dueMs: position };
-  const first = `${JSON.stringify([stored, page, { layout: LAYOUT, dueMs: summary.dueMs } satisfies Mark])}\n`;
+  const mark: Mark = { layout: LAYOUT, dueMs: summary.dueMs, ...(holdsId && { holdsId }) };
+  const first = `${JSON.stringify([stored, page, mark])}\n`;
   const start = Buffer.byteLength(first);
   const value = Buffer.allocUnsafe(start + kept.length + Buffer.byteLength(line));
   value.write(first);
   value.set(kept, start);
   value.write(line, start + kept.length);
-  return { value, head: { summary, position, isMarked: true, page, tail: value.subarray(start) } };
+  return { value, head: { summary, position, isMarked: true, holdsId, page, tail: value.subarray(start) } };
 }
 
 /** A ready run keeps its place in the queue until it gets an owner. */
@@ -175,8 +187,8 @@ export function planPromotion(head: Head): Move {
 }
 
 function planMove(head: Head, position: number): Move {
-  const { summary, page, tail, revision } = head;
-  const placed = { summary, position: Math.max(PARKED + 1, position) };
+  const { summary, holdsId, page, tail, revision } = head;
+  const placed = { summary, position: Math.max(PARKED + 1, position), holdsId };
   const key = runKey(summary.id);
   const { value } = writeHead(placed, page, tail, "");
   return { compare: [{ key, revision }], success: [{ type: "put", key, value }, ...reindex(head, placed, "")] };
@@ -216,7 +228,8 @@ export function planCommit(commit: Commit, unique: () => string): Planned {
     tail.length + line.length > TAIL_LENGTH_MAX
       ? toPage(summary.id, `${page}\n${tail.toString()}${line}`, unique())
       : null;
-  const placed = { summary, position: positionOf(summary, before) };
+  const holdsId = before?.holdsId ?? commit.holdsId === true;
+  const placed = { summary, position: positionOf(summary, before), holdsId };
   const { value, head } =
     paged === null ? writeHead(placed, page, tail, line) : writeHead(placed, paged.page, EMPTY.tail, "");
   const [key, turn] = [runKey(summary.id), turnKey(summary.id)];
@@ -230,6 +243,7 @@ export function planCommit(commit: Commit, unique: () => string): Planned {
     compare: [
       { key, revision: before?.revision ?? 0 },
       ...(isReserved || before === null ? [] : [{ key: turn, exists: false }]),
+      ...(holdsId && before === null ? [{ key: tombstoneKey(summary.id), exists: false }] : []), // WTS1
     ], // WM1
     admission: before === null && summary.parent === null ? [{ key: NEW_RUN_KEY, exists: false }] : [],
     parts: paged?.parts.slice(1) ?? [],

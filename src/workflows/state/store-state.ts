@@ -51,6 +51,7 @@ import {
 import { StoreLongQueue } from "./store-long-queue.js";
 import { StoreSpace } from "./store-space.js";
 import { StoreSurvey } from "./store-survey.js";
+import { StoreTombstones, tombstoneOf } from "./store-tombstones.js";
 
 export const STORE_RETENTION = { endedMax: 1_000 };
 
@@ -86,6 +87,7 @@ export class StoreState implements StateManager {
   readonly retention = STORE_RETENTION;
   readonly longQueue: StoreLongQueue;
   readonly space: StoreSpace;
+  readonly tombstones: StoreTombstones;
   readonly #node: Endpoint;
   readonly #store: Store;
   readonly #clock: Clock;
@@ -109,7 +111,8 @@ export class StoreState implements StateManager {
     this.longQueue = new StoreLongQueue(this.#store);
     this.#survey = new StoreSurvey(this.#store, node.clock);
     this.#unique = () => `${node.boot}.${++count}`;
-    this.space = new StoreSpace(this.#store, this.#unique);
+    this.space = new StoreSpace(this.#store, node.clock, this.#unique);
+    this.tombstones = new StoreTombstones(this.#store, node.clock);
   }
 
   checkWrite(write: UserWrite): void {
@@ -171,7 +174,7 @@ export class StoreState implements StateManager {
     return { runs, next: entries[HELD_PAGE_MAX - 1]?.key ?? null };
   }
 
-  async delete(id: string, version: number): Promise<boolean> {
+  async delete(id: string, version: number, { holdsId } = { holdsId: false }): Promise<boolean> {
     const head = await this.#head(id);
     if (head?.summary.version !== version) return false;
     const entries = await this.#parts(head);
@@ -179,10 +182,10 @@ export class StoreState implements StateManager {
     // If release 0.1.0 has ended the undo, the key is still stored.
     if (head.summary.actor !== undefined) keys.push(undoKey(undoMarkOf(head.summary), id));
     const compare = [{ key: runKey(id), revision: head.revision }];
-    const { succeeded } = await this.#store.transaction({
-      compare,
-      success: keys.splice(0, OPERATIONS_MAX).map(toDelete),
-    });
+    const tombstone = holdsId ? tombstoneOf(head, this.#clock.wallNow()) : null;
+    const success: StoreOperation[] = tombstone === null ? [] : [tombstone]; // WTS1
+    success.unshift(...keys.splice(0, OPERATIONS_MAX - success.length).map(toDelete));
+    const { succeeded } = await this.#store.transaction({ compare, success });
     if (succeeded) await this.#deleteKeys(keys);
     return succeeded;
   }
@@ -258,7 +261,13 @@ export class StoreState implements StateManager {
     } catch (error) {
       outcome = toRefusal(error);
     }
-    return all.length === 1 ? [outcome] : (await Promise.all(all.map((each) => this.#write([each])))).flat();
+    if (all.length > 1) return (await Promise.all(all.map((each) => this.#write([each])))).flat();
+    return [outcome.type === "conflict" ? await this.#conflictOf(all[0] as Planned) : outcome];
+  }
+
+  async #conflictOf({ head: { holdsId, summary } }: Planned): Promise<CommitOutcome> {
+    const heldBy = holdsId && summary.version === 1 ? await this.tombstones.holderOf(summary.id) : null;
+    return heldBy === null ? { type: "conflict" } : { type: "conflict", heldBy };
   }
 
   async #commitLarge(planned: Planned): Promise<CommitOutcome> {
