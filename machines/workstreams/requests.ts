@@ -259,18 +259,13 @@ export type WorkstreamNotice =
   | { readonly type: "group.changed"; readonly group: string }
   | (AttemptNews & { readonly token: number });
 
+/** Of the names that users give, such as that of a group. */
+export const NAME_LENGTH_MAX = 128;
+
 export interface OpenedGroup {
   readonly id: string;
   readonly isNew: boolean;
   readonly settings: GroupSettings;
-  readonly evicted?: Eviction;
-}
-
-/** A failed group that was removed with its unmerged files, because a new group needed its name or its place. */
-export interface Eviction {
-  readonly name: string;
-  readonly folder: string;
-  readonly cause: "name" | "groupsMax";
 }
 
 /** The unmerged files of a failed group. */
@@ -349,7 +344,7 @@ export interface GroupEvent {
 }
 
 export interface WorkstreamsOptions {
-  /** Groups that are kept; the oldest ended one makes room for a new one. @default 1_000 */
+  /** Groups that are kept; the oldest ended one without unmerged files makes room for a new one. @default 1_000 */
   readonly groupsMax?: number;
   /** Streams of one group. @default 256 */
   readonly streamsMax?: number;
@@ -363,10 +358,7 @@ export interface WorkstreamsOptions {
   readonly eventsMax?: number;
   /** How long an ended group is kept with its results and shared state, milliseconds. @default 3_600_000 */
   readonly endedMs?: number;
-  /**
-   * How long a failed group with unmerged files is kept, in milliseconds. It is removed earlier, with a warning, if
-   * `open` reuses its name after `endedMs`, or at `groupsMax`. @default 604_800_000, or `endedMs` if that is set
-   */
+  /** How long a failed group with unmerged files is kept, in milliseconds. @default 604_800_000, or `endedMs` if that is set */
   readonly failedMs?: number;
 }
 

@@ -9,6 +9,7 @@ import {
   GROUP_PROTOCOLS,
   type GroupSettings,
   type Letter,
+  NAME_LENGTH_MAX,
   STATE_TYPES,
   type StreamWish,
   WORKSPACE_TYPES,
@@ -51,7 +52,6 @@ export interface GroupOptions extends Partial<GroupSettings> {
   readonly streams?: readonly WorkstreamOptions[];
 }
 
-const NAME_LENGTH_MAX = 128;
 const ALWAYS_IGNORED = [".git", "node_modules"];
 
 /** @throws InvalidOptionError, like all below */

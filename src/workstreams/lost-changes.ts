@@ -1,6 +1,6 @@
 /** Reports the changes of streams that are lost although no handler has failed. */
 import { describeConflict, type FileConflict } from "../../machines/workstreams/file-changes.js";
-import type { Briefing, Eviction } from "../../machines/workstreams/requests.js";
+import type { Briefing } from "../../machines/workstreams/requests.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Line } from "./line.js";
 
@@ -35,13 +35,4 @@ export function withConflicts(message: string, conflicts: readonly FileConflict[
   const note = ` (${describeConflict(first)}, and the workspace had only the later version${more})`;
   const lengthMax = Math.max(ERROR_LENGTH_MIN, NOTED_ERROR_LENGTH_MAX - note.length);
   return (message.length > lengthMax ? `${message.slice(0, lengthMax)}…` : message) + note;
-}
-
-/** Warns that opening a group has deleted the unmerged files of a failed one. */
-export function warnOfEviction({ node }: Line, { name: group, folder, cause }: Eviction): void {
-  const why = cause === "name" ? "a new group has its name" : "workstreams.groupsMax is reached";
-  coreOf(node)?.log.warn(
-    { event: "workstream.filesDeleted", path: node.path, group, folder, cause },
-    `the unmerged files of the failed group ${group} in ${folder} are deleted, because ${why}`,
-  );
 }

@@ -28,7 +28,6 @@ import {
   toStreamWishes,
 } from "./group-options.js";
 import { Line, propose, surfaceUnlessOver } from "./line.js";
-import { warnOfEviction } from "./lost-changes.js";
 import type { ContextHandler, WorkstreamHandler } from "./running-workstream.js";
 import type { WorkstreamWaitOptions } from "./waiting.js";
 import { whenAborted } from "../base/async/abort.js";
@@ -162,7 +161,6 @@ class WorkstreamsOfNode implements Workstreams {
     const hasDefaultRetries = options.retriesMax === undefined;
     const opening = { name: shortName("name", name), settings, streams, hasDefaultRetries, ...nonce };
     const opened = await this.#line.within(wait, (until) => this.#line.insist("group.open", opening, until));
-    if (opened.evicted !== undefined) warnOfEviction(this.#line, opened.evicted);
     return new GroupHandle(this.#line, name, opened);
   }
 

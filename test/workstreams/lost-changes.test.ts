@@ -62,11 +62,14 @@ it("lists a failed group as a problem until its merge is retried, a day later", 
   expect(await problems()).toEqual([]);
 });
 
-it("warns when a new group of the same name deletes unmerged files", async () => {
-  const { app, open, logged } = await team();
-  const { status } = await failureOf(await open(TWO_EDITS));
+it("keeps a failed group's files beside a new group of its name, and can still merge them", async () => {
+  const { app, target, open, problems } = await team();
+  await failureOf(await open(TWO_EDITS));
   await app.pass(7_200_000);
   await (await open([{ id: "idle" }])).converge();
-  const folder = status.keptFiles?.folder;
-  expect(logged("workstream.filesDeleted")).toMatchObject([{ group: "feature", folder, cause: "name" }]);
+  expect(await problems()).toMatchObject([{ remedy: expect.stringContaining("feature~1") }]);
+  const failed = await workstreams(app.node).get("feature~1");
+  await failed.retryMerge({ lastWins: true });
+  await failed.converge();
+  expect((await filesIn(target))["routes.txt"]).toMatch(/^\/(tax|search)\n$/);
 });

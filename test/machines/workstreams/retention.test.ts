@@ -1,4 +1,4 @@
-/** How long ended groups are kept, and what removes one with unmerged files earlier. */
+/** How long ended groups are kept, and that `open` deletes no unmerged files. */
 import { expect, it } from "vitest";
 import type { WorkstreamsOptions } from "../../../machines/workstreams/requests.js";
 import { resolveGroupOptions, toStreamWishes } from "../../../src/workstreams/group-options.js";
@@ -79,18 +79,28 @@ it("gives the name to a new group only after endedMs, and not to one that is rej
   host.pass(1);
   expect(open(host, "g", toStreamWishes([{ id: "a", dependencies: ["none"] }]))).toBe("UNKNOWN_DEPENDENCY");
   expect(host.status.state).toBe("failed");
-  expect(open(host, "g")).toMatchObject({ isNew: true, evicted: { name: "g", cause: "name" } });
+  expect(open(host, "g")).toMatchObject({ isNew: true });
+  expect(host.status).toMatchObject({ name: "g~1", state: "failed", keptFiles: {} });
+  expect(host.say("", "group.find", { name: "g~1" }).id).toBe(host.group);
   host.pass(WEEK_MS);
   expect(host.say("", "group.list", {})).toMatchObject([{ name: "g", state: "running" }]);
+  expect(open(host, "g")).toMatchObject({ isNew: false });
 });
 
-it("reports the group that groupsMax removes only if it had files", () => {
-  const [withFiles, without] = [
-    endedBy("a failed merge", { groupsMax: 1 }),
-    endedBy("a failure without files", { groupsMax: 1 }),
-  ];
-  expect(open(withFiles, "next").evicted).toMatchObject({ name: "g", cause: "groupsMax" });
-  expect(open(without, "next").evicted).toBeUndefined();
+it("sets a failed group aside under a name that is free", () => {
+  const host = endedBy("a failed merge");
+  open(host, "g~1");
+  host.pass(HOUR_MS);
+  open(host, "g");
+  expect(namesAt(host).toSorted()).toEqual(["g", "g~1", "g~2"]);
+});
+
+it("rejects a group at groupsMax while the others have unmerged files", () => {
+  const withFiles = endedBy("a failed merge", { groupsMax: 1 });
+  withFiles.pass(HOUR_MS);
+  expect([open(withFiles, "next"), open(withFiles, "g")]).toEqual(["TOO_MANY_GROUPS", "TOO_MANY_GROUPS"]);
+  expect(namesAt(withFiles)).toEqual(["g"]);
+  expect(open(endedBy("a failure without files", { groupsMax: 1 }), "next")).toMatchObject({ isNew: true });
 });
 
 it("groupsMax removes a newer group without files before an older one with files", () => {
