@@ -1,16 +1,17 @@
 /**
- * Changes many files of a directory, all or none, whenever the process dies. The new files are gathered in `draft-<token>`; one rename makes
+ * Changes many files of a directory, all or none, whenever the process dies or the power fails. The new files are gathered in `draft-<token>`; one rename makes
  * that `commit-<token>`; then each is renamed into its place.
  *
  * FC1. The next holder of the lock discards drafts and completes commits before it reads anything.
  * FC2. A former holder that wakes up changes no file: each of its steps is a rename out of or into a directory that is gone by then.
  * FC3. Another tree has locks and tokens of its own. Its draft or commit is waited for, unless it was abandoned. Each tree marks its draft
  *      before it looks for others, so two never commit at once.
+ * FC4. A commit is on the disk before its first file moves, and its moves are on the disk before it is removed.
  */
 import { randomBytes } from "node:crypto";
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { FileChange } from "../../../machines/workstreams/file-changes.js";
+import { type FileChange, foldersAbove } from "../../../machines/workstreams/file-changes.js";
 import { hasExited, processIdentity } from "../../log/process-identity.js";
 import { codeOf, ignoring } from "../../base/mishaps.js";
 import {
@@ -29,6 +30,7 @@ import {
   statsOf,
   unlessMissing,
 } from "./file-system.js";
+import { flush } from "./flush.js";
 import type { Touch } from "./parcel.js";
 
 /** The new file lies in the draft, named by the step's place. */
@@ -89,6 +91,7 @@ export class Commits {
       const { steps, ...details } = await gather(draft);
       await writeFile(join(draft, STEPS), JSON.stringify({ version: 2, steps }));
       await writeFile(join(draft, DETAILS), JSON.stringify(details));
+      await flush([draft, ...(await namesIn(draft)).map((name) => join(draft, name))]); // FC4
       await move(draft, this.#folder("commit", token));
     } catch (error) {
       if (!(await isFolder(draft))) throw new TargetBusyError("the draft was discarded", { cause: error });
@@ -170,13 +173,22 @@ export class Commits {
       for (const [place, step] of steps.entries())
         if (step.isDeletion === isDeletion) await this.#take(step, join(commit, String(place)));
     };
+    await flush([this.#own]); // FC4
     await unlessOvertaken(outerFirst, unlockFolder);
     await take({ isDeletion: true });
     await unlessOvertaken(outerFirst, createFolder);
     await take({ isDeletion: false });
     await unlessOvertaken(touches, (file, { time }) => unlessMissing(setTime(file, time)).catch(unlessForbidden));
     await unlessOvertaken(outerFirst.toReversed(), finishFolder);
+    await this.#flushTarget({ steps, folders, touches }); // FC4
     await this.trash(commit);
+  }
+
+  /** The moved files have been flushed in the draft. Any folder above them may be new. */
+  async #flushTarget({ steps, folders, touches }: Commit): Promise<void> {
+    const above = [...steps, ...folders].flatMap(({ path }) => foldersAbove(path));
+    const changed = [...folders, ...touches].map(({ path }) => path);
+    await flush(["", ...above, ...changed].map((path) => join(dirname(this.#own), path)));
   }
 
   /** Does nothing the second time (FC2). */

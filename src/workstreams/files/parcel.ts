@@ -6,11 +6,12 @@
  *   files/         the new content
  */
 import { writeFile } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { type FileChange, foldersAbove, type Versions } from "../../../machines/workstreams/file-changes.js";
 import { WrongStateError } from "../../base/errors.js";
 import { forEachFile, makeFolder, OWNER_ACCESS, readJson, setMode } from "./file-system.js";
 import { copyEntry, type LinkTranslation } from "./file-tree.js";
+import { flush } from "./flush.js";
 
 /** A file of which only the modification time has changed. */
 export interface Touch {
@@ -41,10 +42,12 @@ interface Source {
   readonly translate: LinkTranslation;
 }
 
+/** Resolves once the parcel is on the disk, because the log will count on it. */
 export async function writeParcel(parcel: string, { changes, ...details }: Changes, source: Source): Promise<void> {
   const [files, written] = [join(parcel, "files"), writtenBy(changes)];
   await makeFolder(files);
-  for (const folder of new Set(written.flatMap(foldersAbove))) {
+  const folders = new Set(written.flatMap(foldersAbove));
+  for (const folder of folders) {
     await makeFolder(join(files, folder));
     // What a private folder protects stays private here.
     await setMode(join(files, folder), source.modes.get(folder) ?? "", OWNER_ACCESS);
@@ -54,6 +57,15 @@ export async function writeParcel(parcel: string, { changes, ...details }: Chang
   );
   await writeFile(join(parcel, "details.json"), JSON.stringify(details));
   await writeFile(join(parcel, "changes.json"), JSON.stringify(changes));
+  const content = [...written, ...folders].map((path) => join(files, path));
+  const lists = ["details.json", "changes.json"].map((name) => join(parcel, name));
+  await flush([...content, files, ...lists, parcel, ...foldersUpToTarget(parcel)]);
+}
+
+/** The group's folder and the folder of all groups may be as new as the parcel. */
+function foldersUpToTarget(parcel: string): readonly string[] {
+  const home = dirname(parcel);
+  return [home, dirname(home), dirname(dirname(home))];
 }
 
 export async function readParcel(parcel: string): Promise<Parcel> {
