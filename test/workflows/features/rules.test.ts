@@ -157,7 +157,7 @@ describe("a cancellation", () => {
     await flows.cancel(id, { mode: "immediate" });
     const pending = await flows.create([work("unlock", { runOnCancel: true })]);
     await flows.cancel(pending);
-    expect([(await ended(id)).undo, (await ended(pending)).status, begun]).toEqual([undefined, "cancelled", ["pay"]]);
+    expect([(await ended(id)).undo, (await ended(pending)).status, begun]).toEqual(["uncertain", "cancelled", ["pay"]]);
   });
 });
 

@@ -34,7 +34,7 @@ import { retryUndo, unsettledChildren } from "../../../machines/workflows/undo.j
 import { explain, stateOf } from "../../../machines/workflows/views.js";
 import { seededRandom } from "../../../src/testing/world/prng.js";
 import type { Random } from "../../../src/base/time/clock.js";
-import { checkWorkflow } from "../../../src/workflows/definition/definition-checks.js";
+import { checkStoredWorkflow } from "../../../src/workflows/definition/definition-checks.js";
 import { TRIGGER_RULES } from "../../../machines/workflows/trigger-rules.js";
 import { pick } from "../simulation/dags.js";
 import { FamilyJudge } from "./family-judge.js";
@@ -254,7 +254,7 @@ function assertUndone(world: SagaWorld, run: Run): void {
 export function runSaga(seed: number): number {
   const random = seededRandom(seed);
   const steps = randomSaga(random, 0);
-  checkWorkflow(steps);
+  checkStoredWorkflow(steps);
   const world = new SagaWorld(random);
   const root = world.start("root", steps);
   const operatorShare = pick(random, [0, 0.15, 0.4]);
