@@ -226,7 +226,9 @@ test("a worker that prefetches holds more than it runs, and never begins what wa
 
 test.for(["shop", "a"] as const)("a notice for %s, which was stopping, held up the root's stop for 5 s", async (id) => {
   const { world, ...nodes } = await hostedTree();
-  await world.settle(tasks(nodes[id]).work({ job: (task) => untilAborted(task).catch(() => "done") }, { slots: 2, finishOnStop: false }));
+  await world.settle(
+    tasks(nodes[id]).work({ job: (task) => untilAborted(task).catch(() => "done") }, { slots: 2, finishOnStop: false }),
+  );
   await world.settle(tasks(nodes.b).create({ type: "job" }));
   const beforeMs = world.clock.now();
   void tasks(nodes.b)

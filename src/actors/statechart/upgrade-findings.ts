@@ -73,7 +73,9 @@ function warning(reason: string): Finding {
 function missingFields({ machine, stored }: RunningMachine): Finding[] {
   return declarationsOf(machine)
     .contextFields.filter((field) => !Object.hasOwn(stored.context as object, field))
-    .map((field) => warning(`the context lacks the field ${field}, whose initial value is computed; set it in migrate`));
+    .map((field) =>
+      warning(`the context lacks the field ${field}, whose initial value is computed; set it in migrate`),
+    );
 }
 
 function changedDelays({ nodes, stored, original = stored }: RunningMachine): Finding[] {

@@ -1,4 +1,4 @@
-/** Checks each purge of a shard: an idempotency key is kept for `keysMs`, and then removed. */
+/** Checks each purge of a shard: an idempotency key is kept for its time, and then removed. */
 import type { ActorKey, ShardStore } from "../../../src/actors/state/state.js";
 import type { Clock } from "../../../src/base/time/clock.js";
 import type { Journal } from "./journal.js";
@@ -7,6 +7,11 @@ import type { Journal } from "./journal.js";
 const COMMIT_DELAY_MAX_MS = 20_000;
 /** More than the hosts' clocks differ, and than a purge takes to reach the storage. */
 const LATE_MAX_MS = 1_000;
+
+/** A generated key names its call's timeout, and is kept that much longer than the short `keysMs` of these runs. */
+function callTimeoutMsOf(key: string): number {
+  return key.startsWith("\u0001") ? 1_000 * Number(key.slice(1, key.indexOf("~"))) : 0;
+}
 
 export class KeyRetention {
   /** The shards that have been purged. */
@@ -36,7 +41,8 @@ export class KeyRetention {
     const kept = new Set((await store.load([], keys)).keys.map(({ key }) => key));
     for (const { id, key, atMs } of keys) {
       const ageMs = Math.round(this.#clock.now() - atMs);
-      const isWrong = kept.has(key) ? ageMs > this.#keysMs + LATE_MAX_MS : ageMs < this.#keysMs - COMMIT_DELAY_MAX_MS;
+      const keptMs = callTimeoutMsOf(key) + this.#keysMs;
+      const isWrong = kept.has(key) ? ageMs > keptMs + LATE_MAX_MS : ageMs < keptMs - COMMIT_DELAY_MAX_MS;
       if (!isWrong) continue;
       this.#journal.violated(
         "retention",

@@ -39,8 +39,8 @@ const BUGS: readonly Bug[] = [
     "keys-not-stored",
     "idempotency keys are not committed",
     `${SHARD}/steps/step-commit.ts`,
-    "if (key !== undefined) this.keys.push",
-    "if (false) this.keys.push",
+    "if (key !== undefined) {",
+    "if (false) {",
   ],
   [
     "no-rollback",
