@@ -6,6 +6,7 @@
  * PG3. A connection whose statement was given up is closed, also in a user's pool.
  * PG4. A statement that was given up does not go on waiting for a lock in the server.
  * PG5. A commit that was given up counts as a connection while the server keeps it waiting.
+ * PG6. A write through `rows` is on disk when it is answered, whatever `synchronous_commit` is.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { InvalidOptionError, StateManagerError } from "../errors.js";
@@ -19,6 +20,7 @@ import { CLIENT_TIMEOUT_MS, clientTimeoutOf, setClientTimeout } from "./client-t
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
 import { serverUrlsOf } from "./connection-url.js";
 import { DatabaseHost } from "./database-host.js";
+import { withDurableCommit } from "./durable-commit.js";
 import { isLockTimeout, markFailedLogin, secretsIn, toStateError } from "./errors.js";
 import { FailoverPool } from "./failover-pool.js";
 import { heartbeatPoolOf } from "./kept-connection.js";
@@ -194,7 +196,7 @@ export class Database {
     await this.open();
     const work = (session: Checkout): Promise<Row[]> => {
       onSend();
-      return this.#labelled<Row>(session, statement, values);
+      return this.#labelled<Row>(session, withDurableCommit(statement), values); // PG6
     };
     return this.#limited(work, signal);
   }

@@ -10,6 +10,7 @@ import { WaitTimeoutError } from "../errors.js";
 import { codeOf, propertyOf } from "../mishaps.js";
 import type { Checkout } from "./checkout.js";
 import type { Database } from "./database.js";
+import { COMMIT_SYNCHRONOUSLY } from "./durable-commit.js";
 import type { SqlSession } from "./session.js";
 import { within } from "./within.js";
 
@@ -69,7 +70,9 @@ async function attempt(session: Checkout, transaction: UserTransaction, silenceM
   const timedOut = (): Error => new WaitTimeoutError("the end of your writes (writeTimeoutMs)", timeoutMs);
   await within(userWrites(session.connection), timeoutMs, undefined, timedOut);
   // The writes may have switched to a tenant's role, which has no privileges on the library's tables.
-  if (typeof role === "string") await session.query("select set_config('role', $1, false)", [role]);
+  if (typeof role === "string")
+    await session.query(`select set_config('role', $1, false), ${COMMIT_SYNCHRONOUSLY}`, [role]);
+  else await session.query(`select ${COMMIT_SYNCHRONOUSLY}`);
   const isWritten = await ownWrite(session).catch(falseIfLocked);
   await session.query(isWritten ? "commit" : "rollback");
   return { type: isWritten ? "committed" : "conflict" } as const;

@@ -2,6 +2,7 @@
 import { BinaryArray } from "../../base/postgres/binary-array.js";
 import { type CachedStatement, callOf } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
+import { COMMIT_SYNCHRONOUSLY } from "../../base/postgres/durable-commit.js";
 
 /** The latest record that a reader has got. */
 export interface Position {
@@ -27,10 +28,6 @@ const PAGE_RECORDS_MAX = 1_000;
 /** A page travels as hex, and must cross a narrow link within a statement's timeout, or it is read again for ever. */
 const PAGE_BYTES = 524_288;
 const PRUNE_BYTES = 16 * 1_048_576;
-
-/** Waits for the disk and for synchronous standbys, whatever the database's default is. */
-const COMMIT_SYNCHRONOUSLY = `set_config('synchronous_commit',
-  case current_setting('synchronous_commit') when 'remote_apply' then 'remote_apply' else 'on' end, true)`;
 
 /** For a statement that adds no record, so that it delays no append. A crash may undo it until the next append. */
 const COMMIT_AT_ONCE = "set_config('synchronous_commit', 'off', true)";
