@@ -7,8 +7,10 @@ import { missingCriticalChild } from "./replica/children.js";
 import { Closers } from "./closers.js";
 import { type AppOptions, resolveAppOptions, type ResolvedAppOptions } from "./options/options.js";
 import { Replica } from "./replica/replica.js";
+import type { AppStorage } from "./storage/app-storage.js";
 import { openStorage } from "./storage/storage.js";
 import { OVERDUE_SHARE } from "../base/start-observer.js";
+import { runtimeOf } from "../tree/node/runtime-of.js";
 
 /** A replica whose start has failed has no work to finish. */
 const ABANDON_MS = 2_000;
@@ -42,7 +44,9 @@ export async function startReplica(options: AppOptions, open: typeof openStorage
   using deadline = deadlineOf({ timeoutMs, ...(signal && { signal }) }, { clock, what: `the start of ${name}`, why });
   const overdue = clock.setTimeout(() => replica?.releaseInvocations(), OVERDUE_SHARE * timeoutMs);
   try {
-    replica = new Replica(resolved, await open(resolved, closers, deadline.signal), closers);
+    const storage = await open(resolved, closers, deadline.signal);
+    replica = new Replica(resolved, storage, closers);
+    announceStopTo(storage, replica);
     await replica.start(deadline.signal);
     return replica;
   } catch (error) {
@@ -51,6 +55,13 @@ export async function startReplica(options: AppOptions, open: typeof openStorage
   } finally {
     clock.clearTimeout(overdue);
   }
+}
+
+function announceStopTo({ announceStop }: AppStorage, { node }: Replica): void {
+  const life = runtimeOf(node).core.replica?.life;
+  life?.onPhase(() => {
+    if (life.isLeaving) announceStop?.();
+  });
 }
 
 function whyNotStarted({ address, canBeRoot, parts }: ResolvedAppOptions, replica: Replica | undefined): string {

@@ -3,6 +3,7 @@ import fs, { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from
 import { syncBuiltinESMExports } from "node:module";
 import { Server } from "node:net";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type App, startApp } from "../../src/app.js";
 import { readGuarded, writeGuarded } from "../../src/coordination/guards/file.js";
@@ -27,8 +28,8 @@ beforeEach(() => {
   };
 });
 
-const start = (): Promise<App> =>
-  startApp({ name: "shop", storage: `file:${dir}`, logger: log.logger, shutdownTimeoutMs: 500 });
+const start = (more: { readonly startTimeoutMs?: number } = {}): Promise<App> =>
+  startApp({ name: "shop", storage: `file:${dir}`, logger: log.logger, shutdownTimeoutMs: 500, ...more });
 const systemError = (code: string): Error => Object.assign(new Error(code), { code });
 const lockPaths = (): string[] =>
   readdirSync(dir)
@@ -122,7 +123,7 @@ describe.skipIf(process.platform === "win32")("where the lock is a Unix socket",
     });
     let second: Promise<unknown> | undefined;
     app.node.onStop("second start", async () => {
-      second = start().catch(String);
+      second = start({ startTimeoutMs: 500 }).catch(String);
       await second;
     });
     rmSync(join(dir, "wal"));
@@ -173,6 +174,18 @@ describe.skipIf(process.platform === "win32")("where the lock is a Unix socket",
     expect(lockPaths()).toEqual([]);
   });
 
+  it("gets one holder although a rival has deleted a new socket as stale", async () => {
+    const listen = vi.spyOn(Server.prototype, "listen").mockImplementationOnce(function (this: Server, options) {
+      listen.mockRestore();
+      this.listen(options);
+      rmSync(lockPaths().join());
+      return this;
+    });
+    await using _ = await start();
+    await expect(start()).rejects.toThrow("is in use");
+    expect(log.warnings).toEqual([]);
+  });
+
   it("respects a socket although it can create none", async () => {
     await using _ = await start();
     rejectSockets();
@@ -199,4 +212,24 @@ describe.skipIf(process.platform === "win32")("where the lock is a Unix socket",
     await Promise.all([first.close(), second.close()]);
     expect(readFileSync(join(dir, "wal"), "utf8")).toBe("one");
   });
+});
+
+it("starts once a replica that is stopping has left the folder", async () => {
+  const old = await start();
+  await old.store.put("key", 1);
+  // Longer than all attempts of a start that does not wait.
+  old.node.onStop("slow", () => setTimeout(400));
+  void old.stop();
+  {
+    await using next = await start();
+    expect((await next.store.get("key"))?.value).toBe(1);
+    await expect(start()).rejects.toThrow("is in use");
+  }
+  expect(readdirSync(dir)).not.toContain("stopping");
+});
+
+it("does not wait for a running replica whose predecessor was killed during its stop", async () => {
+  writeFileSync(join(dir, "stopping"), "");
+  await using _ = await start();
+  await expect(start({ startTimeoutMs: 3_600_000 })).rejects.toThrow("is in use");
 });

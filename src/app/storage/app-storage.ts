@@ -25,6 +25,8 @@ export interface AppStorage {
   readonly backlog?: TaskBacklog;
   /** Only on a folder. */
   readonly folderLock?: FolderLockKind;
+  /** Only on a folder. Makes the next start wait for this replica's end. */
+  readonly announceStop?: () => void;
   /** Undefined for the memory of the host. */
   readonly actors: ActorState | undefined;
   /** Undefined for the root's store. */

@@ -6,6 +6,9 @@
  * A folder that cannot hold a socket gets a lock file, which names its process. That is weaker, because a process in
  * another container or system cannot be checked. Its file is deleted, so that a crash needs no cleanup.
  *
+ * A socket rejects connections for a moment after it appears, so another process may delete it as stale. A process
+ * therefore checks its own lock last, and starts over if that is gone.
+ *
  * A holder must stop writing once its socket or file is gone, because another process can then lock the same path.
  */
 import { createHash } from "node:crypto";
@@ -14,6 +17,8 @@ import { type Dirent, existsSync } from "node:fs";
 import { readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { RaftMemberError } from "../../../base/errors.js";
 import { codeOf } from "../../../base/mishaps.js";
 import { decodeText } from "../../../base/text-input.js";
 import { randomId } from "../../../base/time/clock.js";
@@ -21,6 +26,7 @@ import { retryWhileBlocked } from "../../backup/blocked-file.js";
 import { isRunningHere, processIdentity } from "../../process-identity.js";
 import { failures, type Whose } from "../failures.js";
 import { shortPathTo } from "./short-path.js";
+import { isMarkedStopping } from "./stop-mark.js";
 
 export interface FolderLock {
   /** False for a lock file. */
@@ -37,8 +43,30 @@ const LOCK_FILE = /^lock-[0-9a-z]{8}\.owner$/;
 /** How file systems reject a socket. If the cause is a missing permission, the lock file fails too. */
 const NO_SOCKETS: ReadonlySet<string> = new Set(["ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "EPERM", "EACCES"]);
 
-/** `whose.dir` is absolute. @throws RaftMemberError if the folder is in use */
-export async function lockFolder(whose: Whose): Promise<FolderLock> {
+/** Processes that start together may each see the other's lock, and all give way. */
+const ATTEMPTS = 4;
+const PAUSE_MAX_MS = 60;
+
+/**
+ * `whose.dir` is absolute. With `patience`, it waits for a holder that is stopping, until that signal aborts.
+ *
+ * @throws RaftMemberError if the folder is in use
+ */
+export async function lockFolder(whose: Whose, patience?: AbortSignal): Promise<FolderLock> {
+  for (let rejections = 0; ; ) {
+    try {
+      return await tryLock(whose);
+    } catch (error) {
+      if (!(error instanceof RaftMemberError && error.reason === "folderInUse")) throw error;
+      const waitsForStop = patience !== undefined && isMarkedStopping(whose.dir);
+      if (!waitsForStop) rejections += 1;
+      await pause(Math.random() * PAUSE_MAX_MS);
+      if (rejections === ATTEMPTS || patience?.aborted === true) throw error;
+    }
+  }
+}
+
+async function tryLock(whose: Whose): Promise<FolderLock> {
   const { dir } = whose;
   const isWindows = process.platform === "win32";
   const own = `lock-${randomId(Math.random, 8)}`;
@@ -51,6 +79,7 @@ export async function lockFolder(whose: Whose): Promise<FolderLock> {
       if (LOCK_FILE.test(entry.name)) await removeStaleFile(whose, join(dir, entry.name));
       if (SOCKET.test(entry.name) && !isWindows) await removeStaleSocket(whose, entry, short?.path);
     }
+    if (!lock.isHeld()) throw failures.inUse(whose);
     return lock;
   } catch (error) {
     await lock.release();
@@ -59,17 +88,20 @@ export async function lockFolder(whose: Whose): Promise<FolderLock> {
 }
 
 /** Returns null if the folder cannot hold a socket. */
-async function lockBySocket(dir: string, shortDir: string, name: string): Promise<FolderLock | null> {
+async function lockBySocket(dir: string, shortDir: string, name: string, triesLeft = ATTEMPTS): Promise<FolderLock | null> {
   try {
     const server = await listen(join(shortDir, name));
     const path = join(dir, name);
-    // A drive that accepts a socket need not show it.
-    const isVisible = existsSync(path);
+    // Another process has deleted it, or the drive accepts sockets without showing them. No process would find it.
+    if (!existsSync(path)) {
+      server.close();
+      return triesLeft > 1 ? await lockBySocket(dir, shortDir, name, triesLeft - 1) : null;
+    }
     const release = async (): Promise<void> => {
       server.close();
       await remove(path);
     };
-    return { isStrong: true, isHeld: () => !isVisible || existsSync(path), release };
+    return { isStrong: true, isHeld: () => existsSync(path), release };
   } catch (error) {
     if (NO_SOCKETS.has(codeOf(error))) return null;
     throw error;

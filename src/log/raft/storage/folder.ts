@@ -15,6 +15,7 @@ import { failures, type Whose } from "../failures.js";
 import { type Disk, DraftError, type ReadableFile } from "./disk.js";
 import { type FolderLock, lockFolder } from "./folder-lock.js";
 import { readableFile } from "./readable-file.js";
+import { markStopping, unmarkStopping } from "./stop-mark.js";
 import { isBlank, recover } from "./wal-format.js";
 
 /** The file grows by so many zeros at a time: a write that changes its size has to wait for the file system's journal, too. */
@@ -31,6 +32,8 @@ const openFolders = new Set<Folder>();
 
 export interface FolderOwner extends Whose {
   readonly onWarning?: (warning: Error) => void;
+  /** Until this aborts, `open` waits for a holder that is stopping. */
+  readonly patience?: AbortSignal;
 }
 
 export class Folder implements Disk {
@@ -41,6 +44,7 @@ export class Folder implements Disk {
   readonly #tree: string | null;
   #lock: FolderLock | null = null;
   #isLockRetained = false;
+  #isMarkedStopping = false;
   #file: FileHandle | null = null;
   #isClosed = false;
   #end = 0;
@@ -60,13 +64,24 @@ export class Folder implements Disk {
     return this.#lock?.isStrong === true;
   }
 
+  get isLocked(): boolean {
+    return this.#lock !== null;
+  }
+
+  /** Makes a start on this folder wait for its lock, instead of failing. */
+  announceStop(): void {
+    if (this.#isMarkedStopping || this.#lock?.isHeld() !== true) return;
+    this.#isMarkedStopping = true;
+    markStopping(this.#whose.dir);
+  }
+
   /** Keeps the folder locked after `close`, until the returned handle is closed. */
   retainLock(): { close(): Promise<void> } {
     this.#isLockRetained = true;
     return {
       close: async () => {
         this.#isLockRetained = false;
-        if (this.#isClosed) await this.#lock?.release();
+        if (this.#isClosed) await this.#unlock();
       },
     };
   }
@@ -84,7 +99,9 @@ export class Folder implements Disk {
   async openForRestore(): Promise<ReadableFile | null> {
     const { dir } = this.#whose;
     await makeFolder(dir);
-    this.#lock = await lockFolder(this.#whose);
+    this.#lock = await lockFolder(this.#whose, this.#whose.patience);
+    // A holder may have been killed during its stop.
+    await unmarkStopping(dir);
     openFolders.add(this);
     if (!this.hasStrongLock) this.#whose.onWarning?.(weakLockWarning(dir));
     await this.#removeDraft();
@@ -182,6 +199,11 @@ export class Folder implements Disk {
     await rm(this.#draft, { force: true }).catch(() => {});
   }
 
+  async #unlock(): Promise<void> {
+    await this.#lock?.release();
+    if (this.#isMarkedStopping) await unmarkStopping(this.#whose.dir);
+  }
+
   #assertLocked(): void {
     if (this.#lock === null || this.#lock.isHeld()) return;
     throw existsSync(this.#path) ? failures.lostLock(this.#whose) : failures.lostDisk(this.#whose);
@@ -193,7 +215,7 @@ export class Folder implements Disk {
     } finally {
       this.#isClosed = true;
       openFolders.delete(this);
-      if (!this.#isLockRetained) await this.#lock?.release();
+      if (!this.#isLockRetained) await this.#unlock();
     }
   }
 }
