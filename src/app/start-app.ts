@@ -70,6 +70,8 @@ function whyNotStarted({ address, canBeRoot, parts }: ResolvedAppOptions, replic
   const copies = address.kind === "jetstream" ? (parts.jetStream?.replicas ?? 1) : 1;
   if (replica === undefined && copies > 1)
     return `its storage does not answer, or cannot keep ${copies} copies; check that ${copies} servers with JetStream run, or lower parts.jetStream.replicas`;
+  if (replica === undefined && address.kind === "jetstream" && parts.jetStream?.replicas === undefined)
+    return "its storage does not answer, or is a cluster that cannot keep 3 copies; check that its servers run, or lower parts.jetStream.replicas";
   if (replica === undefined) return "its storage does not answer; check that it runs, and the option storage";
   if (replica.node.state === "SYNCHRONIZED")
     return "it has reached the root, but its actors, workflows, task handlers or children have not started yet";

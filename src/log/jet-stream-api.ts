@@ -14,11 +14,12 @@ import { type Names, streamOfLog } from "../tree/protocol/subjects.js";
 import { type Clock, type Random, randomId } from "../base/time/clock.js";
 import { DEFAULT_API_PREFIX } from "../tree/transport/jet-stream-prefix.js";
 import type { NatsConnectionLike, NatsMessageLike } from "../tree/transport/nats-connection.js";
-import { type ClusterInfo, hasQuorum, laggingServers } from "./jet-stream-cluster.js";
+import { type ClusterInfo, hasQuorum, laggingServers, SAFE_REPLICAS } from "./jet-stream-cluster.js";
 import { assertStreamOfLog, configOf, type StreamConfig, type StreamPlan } from "./jet-stream-config.js";
 import {
   type ApiError,
   consumerFailureOf,
+  creationFailureOf,
   ENABLE_JETSTREAM,
   failureOf,
   isNoResponders,
@@ -26,6 +27,7 @@ import {
   NO_SUCH_STREAM,
   NO_SUCH_TIER,
   NOT_ENABLED,
+  offersNoCopies,
   PassingFailure,
   permissionErrorIn,
 } from "./jet-stream-failures.js";
@@ -50,10 +52,9 @@ export interface JetStreamApiOptions {
 
 /** Observes all logs of one connection, and decides what concerns them together. */
 export interface StreamPolicy {
-  /** Decides what follows when the server rejects a new stream with several copies. */
-  afterRejection(error: ApiError): "oneCopy" | "retry" | "fail";
   inspected(stream: string, state: StreamState): void;
-  lost(stream: string, evidence: string): void;
+  /** Throws to keep a log from starting over in a stream that is missing (`state` is null) or empty. */
+  assertKept(log: string, stream: string, state: StreamState | null, hasRead: boolean): void;
   /** A stream has reported its state, or stored or delivered a record. */
   progressed(): void;
   /** A request has failed, or a write has not been acknowledged yet. */
@@ -66,6 +67,8 @@ export interface StreamState {
   readonly subject: string;
   readonly replicas: number;
   readonly isClustered: boolean;
+  /** The server that leads the stream; empty outside a cluster. */
+  readonly server: string;
   /** The servers whose copy is out of reach, or still catching up. */
   readonly lagging: readonly string[];
   /** The stream's size limit in bytes, or Infinity. */
@@ -143,9 +146,10 @@ export class JetStreamApi {
     return `${typeof prefix === "string" ? prefix : "_INBOX"}.${randomId(random, 22)}`;
   }
 
-  /** Returns the stream's state, after creating the stream if there is none. */
-  async open(plan: Omit<StreamPlan, "stream">): Promise<StreamState> {
+  /** Returns the stream's state, after creating the stream if there is none. `hasRead`: it has delivered a record. */
+  async open(plan: Omit<StreamPlan, "stream">, hasRead: boolean): Promise<StreamState> {
     const found = await this.inspect();
+    this.#options.policy?.assertKept(this.#options.name, this.stream, found, hasRead);
     if (found !== null) return found;
     await this.#create({ ...plan, stream: this.stream });
     const created = await this.inspect();
@@ -153,17 +157,13 @@ export class JetStreamApi {
     return created;
   }
 
-  async #create(plan: StreamPlan, earlier?: ApiError): Promise<void> {
+  /** A stream keeps its number of copies, so neither a server that is down nor a full disk may lower it. */
+  async #create(plan: StreamPlan): Promise<void> {
     const { error } = await this.#ask(`STREAM.CREATE.${this.stream}`, configOf(plan));
-    if (error?.err_code === NO_SUCH_TIER && plan.replicas === undefined) return this.#create({ ...plan, replicas: 3 });
     // The name is in use if another candidate has created the stream at the same time.
     if (error === undefined || error.err_code === NAME_IN_USE) return;
-    // On an account that offers only three copies, the reason why those were rejected is the one to fix.
-    if (error.err_code === NO_SUCH_TIER && earlier !== undefined) throw failureOf(this.#options.name, earlier);
-    const next = plan.replicas === 1 ? "fail" : this.#options.policy?.afterRejection(error);
-    if (next === "retry") throw new PassingFailure(error.description);
-    if (next !== "oneCopy") throw failureOf(this.#options.name, error);
-    await this.#create({ ...plan, replicas: 1 }, error);
+    if (plan.replicas === undefined && offersNoCopies(error)) return this.#create({ ...plan, replicas: 1 });
+    throw creationFailureOf(this.#options.name, error, plan.replicas ?? SAFE_REPLICAS);
   }
 
   /** Returns the stream's state, or null if there is no stream. Also throws `LogTooNewError`. */
@@ -179,6 +179,7 @@ export class JetStreamApi {
       subject: config.subjects?.[0] ?? "",
       replicas: config.num_replicas,
       isClustered: Boolean(cluster?.name),
+      server: cluster?.leader ?? "",
       lagging: laggingServers(cluster),
       bytesMax: config.max_bytes > 0 ? config.max_bytes : Infinity,
       isEmpty: state.messages === 0,

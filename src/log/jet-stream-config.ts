@@ -1,12 +1,13 @@
 /** The configuration of a log's stream: what a new stream gets, and what an existing one must have to be read. */
 import { LogTooNewError, LogUnavailableError } from "../base/errors.js";
 import { logOfSubject, logSubject, type Names, streamOfLog } from "../tree/protocol/subjects.js";
+import { SAFE_REPLICAS } from "./jet-stream-cluster.js";
 
 export interface StreamPlan {
   readonly stream: string;
   /** The subject of a new stream. */
   readonly subject: string;
-  /** Undefined means one, or three on an account that offers only that. */
+  /** Undefined means three, or one where the server or the account offers no more. */
   readonly replicas: number | undefined;
   readonly bytesMax: number | undefined;
 }
@@ -25,7 +26,7 @@ export interface StreamConfig {
 const FORMAT = 1;
 const MARK = /^fractal-tree log, format (\d+)/;
 
-export function configOf({ stream, subject, replicas = 1, bytesMax = -1 }: StreamPlan): object {
+export function configOf({ stream, subject, replicas = SAFE_REPLICAS, bytesMax = -1 }: StreamPlan): object {
   return {
     name: stream,
     description: `fractal-tree log, format ${FORMAT}`,

@@ -29,6 +29,7 @@ export const NOT_ENABLED: ReadonlySet<number> = new Set([10_039, 10_076]);
 const TOO_FEW_SERVERS = 10_005;
 /** Older servers report too few servers this way. */
 const TOO_FEW_RESOURCES = 10_023;
+const NOT_CLUSTERED = 10_074;
 
 export const ENABLE_JETSTREAM = "start nats-server with -js, or with jetstream in its configuration";
 const MORE_STORAGE = "give JetStream or the account more storage, or lower streamBytesMax of jetStreamLog()";
@@ -56,12 +57,18 @@ const PASSING: ReadonlySet<number> = new Set([10_008, 10_009, 10_118]);
 /** Why a consumer may be rejected for a while: no server to place it on, too many consumers, or a recreated stream. */
 const PASSING_FOR_CONSUMERS: ReadonlySet<number> = new Set([10_012, 10_023, 10_026, NO_SUCH_STREAM]);
 
-export function isPassing({ err_code: code }: ApiError): boolean {
-  return PASSING.has(code);
+/** Whether the server is no part of a cluster, or the account has no tier for several copies. */
+export function offersNoCopies({ err_code: code }: ApiError): boolean {
+  return code === NOT_CLUSTERED || code === NO_SUCH_TIER;
 }
 
-export function lacksServers({ err_code: code }: ApiError): boolean {
-  return code === TOO_FEW_SERVERS || code === TOO_FEW_RESOURCES;
+/** A cluster that lacks servers for the copies may still be starting. */
+export function creationFailureOf(log: string, error: ApiError, replicas: number): Error {
+  const { err_code: code, description } = error;
+  if (replicas === 1 || (code !== TOO_FEW_SERVERS && code !== TOO_FEW_RESOURCES)) return failureOf(log, error);
+  const options = "parts.jetStream.replicas of startApp, replicas of jetStreamLog, or --replicas";
+  const remedy = `its ${replicas} copies need ${replicas} servers with JetStream and free storage; start them, or ask for fewer replicas (${options})`;
+  return new PassingFailure(description, new LogUnavailableError(log, description, remedy));
 }
 
 export function failureOf(log: string, { err_code: code, description }: ApiError): Error {

@@ -12,7 +12,7 @@ import { OpenJetStreamLog } from "./open-jet-stream-log.js";
 export interface JetStreamLogOptions extends JetStreamAddress {
   /**
    * How many servers store each record, 1 to 5. With 3, one of them may fail. Applies when a stream is created.
-   * @default 1, or 3 on an account that offers no tier for 1
+   * @default 3, or 1 on a single server or an account that offers no tier for 3
    */
   readonly replicas?: number;
   /**

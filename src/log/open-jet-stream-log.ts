@@ -13,6 +13,7 @@ import type { Subscription, Transport } from "../tree/transport/transport.js";
 import { type Consumer, JetStreamApi, type JetStreamApiOptions, type StreamState } from "./jet-stream-api.js";
 import { BEGINNING, StreamCopies } from "./jet-stream-copies.js";
 import { PassingFailure } from "./jet-stream-failures.js";
+import { WriteHold } from "./jet-stream-hold.js";
 import { type ConsumerMessage, JetStreamReader } from "./jet-stream-reader.js";
 import { Truncation } from "./jet-stream-truncation.js";
 import type { LogReader, OpenLog } from "./log.js";
@@ -45,6 +46,7 @@ export class OpenJetStreamLog implements OpenLog {
   readonly #options: OpenJetStreamLogOptions;
   readonly #api: JetStreamApi;
   readonly #copies = new StreamCopies();
+  readonly #hold: WriteHold;
   readonly #heartbeatMs: number;
   readonly #connectionListener: Subscription;
   readonly #acks: { unsubscribe(): void };
@@ -85,6 +87,7 @@ export class OpenJetStreamLog implements OpenLog {
     this.#options = options;
     const { transport, connection, silenceMs } = options;
     this.#api = new JetStreamApi(options);
+    this.#hold = new WriteHold(options.clock, silenceMs, (record) => this.append(record));
     this.#heartbeatMs = Math.min(HEARTBEAT_MAX_MS, Math.ceil(silenceMs / 3));
     this.#ackInbox = this.#api.newInbox();
     this.#acks = connection.subscribe(this.#ackInbox, {
@@ -101,6 +104,7 @@ export class OpenJetStreamLog implements OpenLog {
   append(record: Uint8Array): void {
     const { transport, connection, clock } = this.#options;
     if (this.#isClosed || this.#subject === "" || !transport.connected) return; // JS3
+    if (this.#hold.keeps(record)) return;
     const nowMs = clock.now();
     if (this.#writtenAfter !== null || nowMs < this.#nextAckMs) return connection.publish(this.#subject, record);
     this.#nextAckMs = nowMs + ACK_EVERY_MS;
@@ -134,6 +138,8 @@ export class OpenJetStreamLog implements OpenLog {
   }
 
   async close(): Promise<void> {
+    // The last record may be a resignation.
+    if (!this.#options.connection.isClosed()) this.#hold.release();
     this.#isClosed = true;
     this.#stopTimer();
     this.#connectionListener.unsubscribe();
@@ -218,7 +224,7 @@ export class OpenJetStreamLog implements OpenLog {
   async #open(): Promise<void> {
     const { replicas, streamBytesMax: bytesMax, random, name, transport } = this.#options;
     const subject = `${logSubject(transport, name)}.${randomId(random, 12)}`;
-    const state = await this.#api.open({ subject, replicas, bytesMax });
+    const state = await this.#api.open({ subject, replicas, bytesMax }, this.#reading.last !== null);
     if (this.#isClosed) return;
     this.#begin(state);
     await this.#consume();
@@ -269,7 +275,6 @@ export class OpenJetStreamLog implements OpenLog {
     const what = `its stream ${this.#api.stream} was recreated, restored from a backup, or not on disk when power failed`;
     const lost = new Error(`${what}; the log continues from what is left, so check what was decided last`);
     surface(withCode(lost, "LOG_RECORDS_LOST"), `the log ${this.#options.name} has lost records`);
-    this.#options.policy?.lost(this.#api.stream, "it lacks records that this process has read");
   }
 
   #findStrange(): void {
@@ -306,6 +311,7 @@ export class OpenJetStreamLog implements OpenLog {
     if ("answerTo" in found) return this.#answer(found.answerTo);
     this.#options.policy?.progressed();
     this.#truncation?.read(found);
+    if (this.#isCaughtUp) this.#hold.read(found.bytes);
     if (isFirst && found.sequence > 1) this.#options.reader.shortened?.();
     this.#options.reader.record(found.bytes, found.sequence);
     this.#lookForEnd();

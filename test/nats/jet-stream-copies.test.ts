@@ -1,13 +1,16 @@
 /** The copies of an application's streams: how many there are, and what the start and `doctor` say about them. */
 import { rm } from "node:fs/promises";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import type { Transport } from "../../src/index.js";
+import { elect, type Transport } from "../../src/index.js";
+import { jetStreamLog } from "../../src/nats.js";
 import { recorder, type SetUp, startShop, useShop, type Warning } from "../app/shop.js";
+import { temporaryFolder } from "../app/storages.js";
 import { examined } from "../cli/doctor-kit.js";
+import { runCli } from "../cli/run-cli.js";
 import { eventually } from "../support/eventually.js";
 import { type NatsCluster, startNatsCluster } from "../support/nats-cluster.js";
 import { startNatsServer } from "../support/nats-server.js";
-import { ask, connect, warnings as processWarnings } from "./jet-stream-kit.js";
+import { ask, connect, leads, warnings as processWarnings } from "./jet-stream-kit.js";
 
 afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
 
@@ -93,14 +96,20 @@ it("leaves streams with one copy unchanged, names each of them, and notices thei
   await rm(server.storeDir, { recursive: true });
   await server.restart();
   await eventually(async () => expect((await ask(operator, `STREAM.INFO.${ROOT}`, {}, 2_000)).state).toBeDefined());
-  expect(streamsIn(await warningsOfStart({ nats }), "app.streamLost")).toContain(ROOT);
+  await expect(warningsOfStart({ nats })).rejects.toThrow(/accept-loss (\S+ )*shop .*--tree shop/);
 });
 
-it("creates one copy and warns in a cluster of two", async () => {
+it("creates no stream while a server for its copies is missing, unless the option allows that", async () => {
   const { nats } = await startCluster(2);
-  const warnings = await warningsOfStart({ nats });
-  expect(streamsIn(warnings, "app.streamUnderReplicated")).toEqual(STREAMS);
-  expect(warnings[0]?.message).toContain("the server rejected more");
+  await expect(warningsOfStart({ nats })).rejects.toThrow(/3 copies.*parts\.jetStream\.replicas/);
+  expect(await warningsOfStart({ nats, parts: { jetStream: { replicas: 2 } } })).toEqual([]);
+});
+
+it("gives the stream of jetStreamLog three copies in a cluster", async () => {
+  const transport = await connect((await startCluster(3)).nats);
+  await using election = elect("l", { log: jetStreamLog(transport) });
+  await leads(election);
+  expect((await ask(transport, "STREAM.INFO.ft-t-log-l")).config.num_replicas).toBe(3);
 });
 
 it("does not start with fewer copies than the option asks for", async () => {
@@ -120,20 +129,47 @@ it.each([0, 6, 1.5, "3"])("rejects %j copies", async (replicas) => {
   await expect(startShop({ storage: "memory", parts })).rejects.toThrow("parts.jetStream.replicas must be");
 });
 
-it("warns of a lost stream at the next start, and while it runs", async () => {
-  processWarnings();
+it("does not start without a lost stream until the loss is accepted", async () => {
   await using server = await startNatsServer({ jetstream: true });
   const nats = server.url;
   const operator = await connect(nats);
-  expect(await warningsOfFullStart(nats, operator)).toEqual([]);
-  for (const lost of [[...SHARDS.slice(0, 2), ROOT], [CATALOG]]) {
-    for (const stream of lost) await ask(operator, `STREAM.DELETE.${stream}`);
-    expect(streamsIn(await warningsOfFullStart(nats, operator), "app.streamLost")).toEqual(lost);
+  await warningsOfFullStart(nats, operator);
+  for (const lost of [["shop", "actors.counter.0", "actors.counter.1"], ["actors.kinds"]]) {
+    for (const log of lost) await ask(operator, `STREAM.DELETE.ft-shop-log-${log.replaceAll(".", "=")}`);
+    const command = ["accept-loss", ...lost, "--tree", "shop"];
+    // A rejected start creates no stream, so the next one is rejected too.
+    for (const _ of [1, 2]) await expect(warningsOfStart({ nats })).rejects.toThrow(command.join(" "));
+    const { stdout } = await runCli([...command, "actors.counter.2", "--servers", nats, "--json"]);
+    expect(JSON.parse(stdout)).toEqual({ ok: true, emptied: lost, kept: ["actors.counter.2"] });
+    expect(await warningsOfFullStart(nats, operator)).toEqual([]);
   }
-  const { logger, warnings } = recorder();
-  await using app = await startShop({ ...ON_JETSTREAM, nats, logger });
+});
+
+it("fails when a stream is lost while it runs, and leaves the evidence for every replica", async () => {
+  processWarnings();
+  await using server = await startNatsServer({ jetstream: true });
+  const setUp = { ...ON_JETSTREAM, nats: server.url, logger: "silent", shutdownTimeoutMs: 1_000 } as const;
+  await using app = await startShop(setUp);
   await useShop(app, 1);
-  expect(streamsIn(warnings, "app.streamLost")).toEqual([]);
-  await ask(operator, `STREAM.DELETE.${ROOT}`);
-  await eventually(() => expect(streamsIn(warnings, "app.streamLost")).toContain(ROOT));
+  await ask(await connect(server.url), `STREAM.DELETE.${ROOT}`);
+  expect(await app.ended).toBe("failed");
+  await expect(startShop({ ...setUp, actors: [] })).rejects.toThrow("accept-loss shop --tree shop");
+});
+
+it("takes neither a shard that never had a host nor an interrupted first start for a loss", async () => {
+  await using server = await startNatsServer({ jetstream: true });
+  const [nats, folder] = [server.url, temporaryFolder()];
+  const operator = await connect(nats);
+  const interrupted = new AbortController();
+  const starting = startShop({ ...ON_JETSTREAM, nats, logger: "silent", signal: interrupted.signal }).catch(String);
+  await eventually(async () => expect((await ask(operator, `STREAM.INFO.${ROOT}`)).state).toBeDefined());
+  interrupted.abort();
+  expect(await starting).toContain("abort");
+  await warningsOfFullStart(nats, operator);
+
+  await ask(operator, `STREAM.DELETE.${SHARDS[0]}`);
+  await runCli(["backup", folder, "--all", "--tree", "shop", "--servers", nats]);
+  await using other = await startNatsServer({ jetstream: true });
+  await runCli(["restore", folder, "--tree", "shop", "--servers", other.url]);
+  expect(await warningsOfStart({ nats: other.url })).toEqual([]);
 });

@@ -1,20 +1,20 @@
 /** `fractal-tree restore`: loads backups into empty logs on JetStream or PostgreSQL, or into a new Raft folder. */
+import { catalogLog, DEFAULT_PREFIX } from "../../actors/state/log/names.js";
+import { shardLogsOf } from "../../actors/state/log/shard-list.js";
+import { beginEmptyLog } from "../../log/backup/empty-log.js";
 import type { BackupInfo } from "../../log/backup/format.js";
+import { beginOperation } from "../../log/backup/progress.js";
 import { restoreLogsWith } from "../../log/backup/restore-logs.js";
 import { type RestoreHooks, restoreLogWith, type RestoreOptions } from "../../log/backup/restore.js";
 import type { PartialSetOptions } from "../../log/backup/sets.js";
 import type { Log } from "../../log/log.js";
 import { postgresLog } from "../../log/postgres/postgres-log.js";
-import { realClock } from "../../base/time/real-clock.js";
-import type { StreamPolicy } from "../../log/jet-stream-api.js";
-import { jetStreamLogWith } from "../../log/jet-stream-log.js";
-import { StreamReplication } from "../../log/jet-stream-replication.js";
 import { present } from "../../operations/observe/params.js";
 import { restoreRaftFolderWith } from "../../log/raft/recovery/restore-folder.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
-import { integerVariable } from "../environment.js";
 import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { FLAG, parseArguments, showHelp, TEXT, UsageError, wholeNumber } from "../usage.js";
+import { STREAM_HELP, STREAM_OPTIONS, targetLogs } from "./jet-stream-target.js";
 import { catalogsLast, expandFolders, warnOfUnlistedSets } from "./log-sets.js";
 import { logLocationOf, restoreHooksFor } from "./postgres.js";
 import {
@@ -25,8 +25,6 @@ import {
   describeStart,
   engineOf,
   EXIT_CODES,
-  JET_STREAM_OPTIONS,
-  jetStreamAddressOf,
   rejectFlags,
   runOperation,
 } from "./shared.js";
@@ -41,9 +39,7 @@ file, a set that lacks a file, or a log with data is rejected, and nothing chang
 new one afterwards. After an interruption, run the same command again. See docs/operations/backup.md.
 
 Into JetStream (the default)
-  --replicas N         FRACTAL_TREE_REPLICAS   the servers that store each record. Default: 3 if possible, else 1
-  --stream-bytes-max N                         the size limit of the stream, which hosted accounts require
-  --domain NAME, --api-prefix SUBJECT          the JetStream domain or API prefix
+${STREAM_HELP}
 
 Into PostgreSQL, with --storage
   Restore before the application's first start, into a log with the application's name. Missing tables are created.
@@ -67,7 +63,6 @@ ${CONNECTION_HELP}
 
 ${EXIT_CODES}`;
 
-const STREAM_OPTIONS = { ...JET_STREAM_OPTIONS, replicas: TEXT, "stream-bytes-max": TEXT } as const;
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
   ...STORAGE_OPTIONS,
@@ -138,28 +133,21 @@ async function intoJetStream(files: readonly string[], flags: Flags, options: Op
   if (engineOf(flags.engine, USAGE) === "raft")
     throw new UsageError("--dir is missing: Raft is restored into the folder of one member", USAGE);
   rejectFlags(flags, Object.keys(CLUSTER_OPTIONS), "without --dir", USAGE);
-  const given = wholeNumber("replicas", flags.replicas, USAGE) ?? integerVariable("FRACTAL_TREE_REPLICAS", USAGE);
-  const replication = new StreamReplication(realClock, given);
-  const stream = present({
-    replicas: replication.replicas,
-    streamBytesMax: wholeNumber("stream-bytes-max", flags["stream-bytes-max"], USAGE),
-  });
   await using transport = await openTransport(flags, USAGE);
-  const log = jetStreamLogWith(policyOf(replication), transport, { ...stream, ...jetStreamAddressOf(flags) });
-  return await intoLog(files, log, options);
+  const log = targetLogs(transport, flags, USAGE);
+  const backups = await intoLog(files, log, options);
+  if (flags.log === undefined) await beginUnsavedShards(log, backups, options);
+  return backups;
 }
 
-function policyOf(replication: StreamReplication): StreamPolicy {
-  return {
-    afterRejection: (error) => replication.afterRejection(error),
-    inspected: (stream, state) => {
-      const warning = replication.takeWarning(stream, state);
-      if (warning !== null) console.error(`warning: ${warning}`);
-    },
-    lost: () => {},
-    progressed: () => {},
-    unanswered: () => {},
-  };
+/** A shard that never had a host has no file. An application would take it for a lost stream. */
+async function beginUnsavedShards(log: Log, backups: readonly BackupInfo[], options: Options): Promise<void> {
+  const restored = new Set(backups.map((each) => each.log));
+  if (!restored.has(catalogLog(DEFAULT_PREFIX))) return;
+  const { timeoutMs, signal } = options;
+  using operation = beginOperation("the creation of the empty shards", present({ timeoutMs, signal }), []);
+  for (const shard of await shardLogsOf(log, DEFAULT_PREFIX, operation.deadline))
+    if (!restored.has(shard)) await beginEmptyLog(log, shard, operation);
 }
 
 async function intoLog(
