@@ -235,7 +235,7 @@ test("backup and restore include the backlog, and reject a damaged or missing on
     for (const id of ["a", "b", "c"]) await app.tasks.create({ id, type: "print", input: id });
     // A task waits in the log until the root has written it to the table.
     await expect.poll(() => sql("select from queue.task_backlog")).toHaveLength(2);
-    expect(await cli(`backup ${file} --schema queue`)).toContain("holds the backlog of 2 tasks");
+    expect(await cli(`backup ${file} --schema queue --log shop`)).toContain("holds the backlog of 2 tasks");
     await app.tasks.pause("fax");
     for (const id of ["d", "e"]) await app.tasks.create({ id, type: "fax", limit: { key: "k", max: 1 } });
     expect(await cli("doctor --schema queue")).toMatch(/3 waiting, 2 limited.* 3 in the backlog/);
@@ -271,7 +271,7 @@ test("backup and restore include the records of ended tasks, and reject a missin
   await sql(`insert into ended.task_records values
     ('a', null, 'print', 'dead', 1, 3, '{gpu}', 5, 5, 6, 7, 'task', 'outcome'),
     ('b', null, 'print', 'running', 2, 1, null, 5, 5, 6, null, 'task', null)`);
-  expect(await cli(`backup ${file} --schema ended`)).toContain("ended.backup.tasks holds 1 ended tasks");
+  expect(await cli(`backup ${file} --schema ended --log shop`)).toContain("ended.backup.tasks holds 1 ended tasks");
   expect(await cli(`restore ${file} --schema again`)).toMatch(/^exit 0/);
   const read = (select: string): Promise<object[]> => queryOnce(server, select);
   expect(await read("table again.task_records")).toEqual(await read("select * from ended.task_records where id = 'a'"));
@@ -289,7 +289,7 @@ test("restore reads a backup once, and restores no backlog beside a log that it 
   const [plain, stored] = [join(folder, "plain.backup"), join(folder, "stored.backup")];
   await (await start({ storage: `file:${join(folder, "plain")}` })).stop();
   await cli(`backup ${plain} --dir ${join(folder, "plain")}`);
-  await cli(`backup ${stored}`);
+  await cli(`backup ${stored} --log shop`);
   const read = vi.spyOn(files, "createReadStream");
   syncBuiltinESMExports();
   onTestFinished(() => (read.mockRestore(), syncBuiltinESMExports()));
@@ -304,7 +304,7 @@ test("restore reads a backup once, and restores no backlog beside a log that it 
 // Each backup took the unused backlog for that of its log, so restore rejected the second one.
 test("backup and restore move several logs of a migrated schema whose backlog is unused", async () => {
   const file = (name: string): string => join(folder, `${name}.backup`);
-  await cli(`backup ${file("seed")}`);
+  await cli(`backup ${file("seed")} --log shop`);
   for (const ending of ["backlog", "tasks"]) await rm(`${file("seed")}.${ending}`, { force: true });
   await cli("migrate --schema bare");
   for (const log of ["one", "two"]) {
@@ -323,7 +323,7 @@ test("backup and restore bring the tasks and keys of a folder into PostgreSQL, a
     await old.store.put("greeting", "hello");
     await old.tasks.create({ id: "print-1", type: "print" });
   }
-  expect(await cli(`backup ${first} --dir ${dir}`)).toMatch(/^exit 0/);
+  expect(await cli(`backup ${first} --dir ${dir} --log depot`)).toMatch(/^exit 0/);
   expect(await cli(`restore ${first}`)).toMatch(/^UsageError.*holds the log depot.*the application shop/);
   expect(await cli(`restore ${first} --log shop`)).toContain("nothing was restored");
   expect(await cli(`restore ${first} --storage ${urlOf()} --dir ${dir}`)).toContain("--dir cannot be used");
@@ -331,7 +331,8 @@ test("backup and restore bring the tasks and keys of a folder into PostgreSQL, a
   {
     await using moved = await start({ name: "depot", schema: "depot" });
     await moved.store.put("farewell", "bye");
-    expect(await cli(`backup ${second} --schema depot`)).toContain("now holds the log depot");
+    expect(await cli(`backup ${second} --schema depot`)).toMatch(/^UsageError.*use pg_dump, or give --log/);
+    expect(await cli(`backup ${second} --schema depot --log depot`)).toContain("now holds the log depot");
     expect(await cli(`backup ${folder} --schema depot --actors`)).toContain("use pg_dump");
   }
   await expect

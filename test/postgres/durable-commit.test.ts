@@ -28,7 +28,11 @@ function triggerOn(table: string): string {
 }
 
 function poolWith(setting: string, max: number): Pool {
-  const pool = new Pool({ connectionString: server.connectionString, options: `-c synchronous_commit=${setting}`, max });
+  const pool = new Pool({
+    connectionString: server.connectionString,
+    options: `-c synchronous_commit=${setting}`,
+    max,
+  });
   onTestFinished(() => pool.end());
   return pool;
 }

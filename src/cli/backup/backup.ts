@@ -1,28 +1,27 @@
 /** `fractal-tree backup`: writes copies of running logs to files, or checks such files. */
 import { catalogLog, DEFAULT_PREFIX } from "../../actors/state/log/names.js";
 import { withDeadline } from "../../base/async/deadline.js";
-import { backupLog, unknownLog } from "../../log/backup/backup.js";
+import { propertyOf } from "../../base/mishaps.js";
 import { type BackupFileOptions, loadBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
-import { beginOperation, type ProgressOptions } from "../../log/backup/progress.js";
+import { beginOperation, type Operation, type ProgressOptions } from "../../log/backup/progress.js";
 import type { SavedBackup } from "../../log/backup/save-set.js";
-import { JetStreamApi, type JetStreamConnection } from "../../log/jet-stream-api.js";
+import { permissionErrorIn } from "../../log/jet-stream-failures.js";
 import { listLogs } from "../../log/backup/sets.js";
-import { jetStreamLog } from "../../nats.js";
 import { present } from "../../operations/observe/params.js";
 import { assertPath, assertToken } from "../../tree/protocol/path.js";
-import { backupRaftLog } from "../../raft.js";
+import { backupRaftLog, raftOperator } from "../../raft.js";
 import { backupFolderLog } from "../../log/raft/recovery/backup-raft.js";
 import { logNamesOf, readFolder } from "../../log/raft/recovery/saved-folder.js";
 import { realClock } from "../../base/time/real-clock.js";
-import { apiPrefixOf, type JetStreamAddress } from "../../tree/transport/jet-stream-prefix.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { environment } from "../environment.js";
 import { STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { FLAG, parseArguments, showHelp, TEXT, UsageError } from "../usage.js";
-import { backupSet, isFolder, type LogSet, type TakeBackup, verifySet, warnOfUnlistedSets } from "./log-sets.js";
+import { backupSet, isFolder, type LogSet, type Source, verifySet, warnOfUnlistedSets } from "./log-sets.js";
 import { assertTaskFilesPresent, verifyTaskFiles } from "./backlog-file.js";
+import { JetStreamSource } from "./jet-stream-source.js";
 import { type LogLocation, logLocationOf, withStoredLogs } from "./postgres.js";
 import {
   COMMON_OPTIONS,
@@ -40,8 +39,9 @@ const USAGE =
 
 const HELP = `${USAGE}
 
-With --all, saves a whole application on a folder or JetStream, running or stopped. Otherwise it writes a consistent,
-checksummed copy of one log to FILE, without actors. From PostgreSQL that copy has the tasks, schedules and keys, but no
+With --all, saves a whole application on a folder or JetStream, running or stopped, as of one moment. Otherwise it writes
+a consistent, checksummed copy of one log to FILE. If that would leave out actors, or an application's tables in
+PostgreSQL, you must name the log with --log. From PostgreSQL that copy has the tasks, schedules and keys, but no
 workflows. The task backlog goes to FILE.backlog, ended tasks to FILE.tasks, and checkpoints to FILE.checkpoints.
 Progress goes to stderr. See docs/operations/backup.md.
 
@@ -75,6 +75,11 @@ const OPTIONS = {
   overwrite: FLAG,
   verify: FLAG,
 };
+
+const CATALOG = catalogLog(DEFAULT_PREFIX);
+const GIVE_ALL = "the durable actors; give --all";
+/** A Raft member that is down costs this wait. */
+const RAFT_STATUS_MS = 5_000;
 
 type Flags = ReturnType<typeof parseArguments<typeof OPTIONS>>["flags"];
 
@@ -115,12 +120,11 @@ function describeFile(file: string, info: BackupInfo, wasVerified: boolean): str
 }
 
 function take(flags: Flags, options: BackupFileOptions): Promise<BackupInfo> {
-  return withSource(flags, options, async ({ takeLog, defaultLog, logs }) => {
-    const log = givenLog(flags) ?? (await defaultLog());
-    const info = await takeLog(log, options);
-    if (logs?.includes(catalogLog(DEFAULT_PREFIX)) === true)
-      console.error(`warning: this backup has only the log ${log}, and no actors; --all saves everything`);
-    return info;
+  return withSource(flags, options, async ({ takeLog, defaultLog, howToSaveMore }) => {
+    const remedy = flags.log === undefined ? await howToSaveMore() : null;
+    if (remedy !== null)
+      throw new UsageError(`this backup would lack ${remedy}, or give --log NAME to save only that log`, USAGE);
+    return await takeLog(givenLog(flags) ?? (await defaultLog()), options);
   });
 }
 
@@ -130,7 +134,7 @@ function takeSet(flags: Flags, options: BackupFileOptions): Promise<SavedBackup[
   const prefix = flags.all === true ? null : actorPrefixOf(flags);
   return withSource(flags, options, async (source) => {
     const set = prefix === null ? await everythingIn(source, flags) : { index: catalogLog(prefix), actors: prefix };
-    return backupSet(set, source.takeLog, options);
+    return backupSet(set, (await source.readSet?.(set)) ?? source.takeLog, options);
   });
 }
 
@@ -138,7 +142,7 @@ function takeSet(flags: Flags, options: BackupFileOptions): Promise<SavedBackup[
 async function everythingIn({ logs, defaultLog }: Source, flags: Flags): Promise<LogSet> {
   if (logs === undefined) return { index: givenLog(flags) ?? (await defaultLog()), actors: DEFAULT_PREFIX };
   const root = logs.find((log) => !log.startsWith(`${DEFAULT_PREFIX}.`));
-  return { index: flags.log ?? root ?? catalogLog(DEFAULT_PREFIX), others: logs };
+  return { index: flags.log ?? root ?? CATALOG, others: logs };
 }
 
 function checkSet(flags: Flags, dir: string, wait: ProgressOptions): Promise<SavedBackup[]> {
@@ -165,13 +169,6 @@ function locationOf(flags: Flags): LogLocation {
   return logLocationOf(flags, Object.keys(JET_STREAM_OPTIONS), USAGE);
 }
 
-interface Source {
-  readonly takeLog: TakeBackup;
-  readonly defaultLog: () => Promise<string>;
-  /** All logs, if the source can list them. */
-  readonly logs?: readonly string[];
-}
-
 /** Runs `work` with the database, the folder or the connection that the flags name. */
 async function withSource<Result>(
   flags: Flags,
@@ -180,21 +177,48 @@ async function withSource<Result>(
 ): Promise<Result> {
   const { dir, storage } = locationOf(flags);
   if (dir !== undefined) return work(await folderSource(dir, flags, wait));
+  using operation = beginOperation("the backup", pickWait(wait), []);
   if (storage !== undefined)
-    return withStoredLogs(storage, { actors: flags.actors, usage: USAGE }, (takeLog, defaultLog) =>
-      work({ takeLog, defaultLog }),
-    );
+    return await withStoredLogs(storage, { actors: flags.actors, usage: USAGE, operation }, work);
   const engine = engineOf(flags.engine, USAGE);
   await using transport = await openTransport(flags, USAGE);
-  const takeLog: TakeBackup = async (name, options) => {
-    assertPath("--log", name);
-    if (engine === "raft") return backupRaftLog(name, { ...options, transport });
-    const address = jetStreamAddressOf(flags);
-    const jetStream = jetStreamLog(transport, address);
-    await assertStreamExists(transport, name, address);
-    return backupLog(name, { ...options, log: jetStream });
+  return await work(
+    engine === "raft" ? raftSource(transport, operation) : jetStreamSource(transport, flags, operation),
+  );
+}
+
+function pickWait({ timeoutMs, signal, onProgress }: ProgressOptions): ProgressOptions {
+  return present({ timeoutMs, signal, onProgress });
+}
+
+function raftSource(transport: Transport, { deadline: { signal } }: Operation): Source {
+  return {
+    takeLog: (name, options) => {
+      assertPath("--log", name);
+      return backupRaftLog(name, { ...options, transport });
+    },
+    defaultLog: async () => transport.tree,
+    howToSaveMore: async () => {
+      const members = await raftOperator(transport).status({ signal, timeoutMs: RAFT_STATUS_MS });
+      return members.some(({ logs }) => Object.hasOwn(logs, CATALOG)) ? GIVE_ALL : null;
+    },
   };
-  return await work({ takeLog, defaultLog: async () => transport.tree });
+}
+
+function jetStreamSource(transport: Transport, flags: Flags, operation: Operation): Source {
+  const source = new JetStreamSource(transport, jetStreamAddressOf(flags), operation);
+  return {
+    takeLog: source.takeLog,
+    readSet: (set) => source.readSet(set),
+    defaultLog: async () => transport.tree,
+    // A user who may read only the root's log belongs to a tree without actors.
+    howToSaveMore: async () => ((await source.endOf(CATALOG).catch(zeroIfDenied)) > 0 ? GIVE_ALL : null),
+  };
+}
+
+function zeroIfDenied(error: unknown): 0 {
+  if (permissionErrorIn(propertyOf(error, "cause")) === undefined) throw error;
+  return 0;
 }
 
 /** Reads the folder once, so that all its logs are saved as of the same moment. */
@@ -207,6 +231,7 @@ async function folderSource(dir: string, flags: Flags, { timeoutMs, signal }: Pr
   return {
     takeLog: (name, options) => backupFolderLog(contents, name, options),
     defaultLog: async () => flags.tree ?? onlyLogOf(logs, dir),
+    howToSaveMore: async () => (logs.includes(CATALOG) ? GIVE_ALL : null),
     logs,
   };
 }
@@ -214,13 +239,4 @@ async function folderSource(dir: string, flags: Flags, { timeoutMs, signal }: Pr
 function onlyLogOf(logs: readonly string[], dir: string): string {
   if (logs.length === 1) return logs[0] as string;
   throw new UsageError(`--all or --log is missing: ${dir} holds ${logs.length} logs (${listLogs(logs)})`, USAGE);
-}
-
-/** Opening a missing log would create its stream, without the options that its root is going to ask for. */
-async function assertStreamExists(transport: Transport, name: string, address: JetStreamAddress): Promise<void> {
-  const { connection } = transport as Transport & { readonly connection: JetStreamConnection };
-  const apiPrefix = apiPrefixOf(address);
-  const api = new JetStreamApi({ name, transport, connection, apiPrefix, clock: realClock, random: Math.random });
-  // The backup itself waits out a temporary failure, and reports a lasting one.
-  if ((await api.inspect().catch(() => "unknown")) === null) throw unknownLog(name);
 }

@@ -12,6 +12,18 @@ import { assertWholeSets } from "../../log/backup/sets.js";
 
 export type TakeBackup = (log: string, options: BackupFileOptions) => Promise<BackupInfo>;
 
+/** A folder, a database or a server from which logs are saved. */
+export interface Source {
+  readonly takeLog: TakeBackup;
+  /** Returns a function that saves the logs of a set as of one moment, where `takeLog` would not. */
+  readonly readSet?: (set: LogSet) => Promise<TakeBackup>;
+  readonly defaultLog: () => Promise<string>;
+  /** Says what a backup of the root's log lacks, and how to save that. Null if it lacks nothing. */
+  readonly howToSaveMore: () => Promise<string | null>;
+  /** All logs, if the source can list them. */
+  readonly logs?: readonly string[];
+}
+
 /** The logs of a set. Those that nothing was written to get no file, such as a shard that no host has ever claimed. */
 export interface LogSet {
   /** The log whose file lists the others. It must exist. */

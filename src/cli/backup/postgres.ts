@@ -1,13 +1,16 @@
 /** `backup` and `restore` with `--storage`: the logs in a PostgreSQL schema. */
 import { takeOverConfined } from "../../../machines/tasks/backlog/confined-tasks.js";
+import { catalogLog, DEFAULT_PREFIX } from "../../actors/state/log/names.js";
 import { backupLog } from "../../log/backup/backup.js";
 import type { BackupInfo } from "../../log/backup/format.js";
+import { replayLog } from "../../log/backup/image.js";
+import type { Operation } from "../../log/backup/progress.js";
 import type { RestoreHooks } from "../../log/backup/restore.js";
 import { postgresLog } from "../../log/postgres/postgres-log.js";
 import { CONNECTION_OPTIONS } from "../connection.js";
 import { applicationName, folderOf, recordedName, type Storage, type StorageFlags, storageOf } from "../storage.js";
 import { UsageError } from "../usage.js";
-import type { TakeBackup } from "./log-sets.js";
+import type { Source } from "./log-sets.js";
 import {
   assertTaskFilesPresent,
   restoreBacklog,
@@ -39,22 +42,33 @@ export function logLocationOf(flags: StorageFlags, engineFlags: readonly string[
   return { storage };
 }
 
+interface StoredLogsOptions {
+  readonly actors: boolean | undefined;
+  readonly usage: string;
+  readonly operation: Operation;
+}
+
 /** Runs `work` with the schema's logs, and creates no table. @throws UsageError, StateManagerError */
 export async function withStoredLogs<Result>(
   storage: Storage,
-  { actors = false, usage }: { readonly actors: boolean | undefined; readonly usage: string },
-  work: (takeLog: TakeBackup, defaultLog: () => Promise<string>) => Promise<Result>,
+  { actors = false, usage, operation }: StoredLogsOptions,
+  work: (source: Source) => Promise<Result>,
 ): Promise<Result> {
   if (actors && (await recordedName(storage, QUERY_TIMEOUT_MS)) !== null)
     throw new UsageError("--actors cannot save an application's actors, which are in tables; use pg_dump", usage);
   await using log = postgresLog({ ...storage, autoMigrate: false });
-  return await work(
-    (name, options) => {
+  return await work({
+    takeLog: (name, options) => {
       const take = (): Promise<BackupInfo> => backupLog(name, { ...options, log });
       return actors ? take() : withBacklog(storage, { log: name, file: options.file }, take);
     },
-    () => applicationName(storage, {}, QUERY_TIMEOUT_MS),
-  );
+    defaultLog: () => applicationName(storage, {}, QUERY_TIMEOUT_MS),
+    howToSaveMore: async () => {
+      if ((await recordedName(storage, QUERY_TIMEOUT_MS)) !== null) return "the actors and workflow runs; use pg_dump";
+      const { place } = await replayLog(log, catalogLog(DEFAULT_PREFIX), operation);
+      return place.index > 0 ? "the durable actors; use pg_dump" : null;
+    },
+  });
 }
 
 export interface RestoreTarget {

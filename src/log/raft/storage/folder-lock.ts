@@ -53,7 +53,7 @@ const PAUSE_MAX_MS = 60;
  * @throws RaftMemberError if the folder is in use
  */
 export async function lockFolder(whose: Whose, patience?: AbortSignal): Promise<FolderLock> {
-  for (let rejections = 0; ; ) {
+  for (let rejections = 0; ;) {
     try {
       return await tryLock(whose);
     } catch (error) {
@@ -88,7 +88,12 @@ async function tryLock(whose: Whose): Promise<FolderLock> {
 }
 
 /** Returns null if the folder cannot hold a socket. */
-async function lockBySocket(dir: string, shortDir: string, name: string, triesLeft = ATTEMPTS): Promise<FolderLock | null> {
+async function lockBySocket(
+  dir: string,
+  shortDir: string,
+  name: string,
+  triesLeft = ATTEMPTS,
+): Promise<FolderLock | null> {
   try {
     const server = await listen(join(shortDir, name));
     const path = join(dir, name);
