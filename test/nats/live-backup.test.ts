@@ -17,13 +17,12 @@ const IDS = Array.from({ length: 12 }, (_, place) => `a-${place}`);
 const account = actorKind(
   "account",
   createMachine({
-    types: {} as { context: { coins: number }; events: { type: "give"; to: string } | { type: "get" } },
     context: { coins: 0 },
     on: {
       give: {
         actions: [
           assign({ coins: ({ context }) => context.coins - 1 }),
-          sendToActor("account", ({ event }) => event.to, { type: "get" }),
+          sendToActor("account", ({ event }) => String(event["to"]), { type: "get" }),
         ],
       },
       get: { actions: assign({ coins: ({ context }) => context.coins + 1 }) },

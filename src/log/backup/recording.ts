@@ -95,9 +95,10 @@ export class Recording implements LogReader {
   }
 }
 
+const ignore = (): void => {};
+
 /** Returns logs that can only be read. A name without a recording is an empty log. */
 export function playBack(recorded: ReadonlyMap<string, RecordedLog>): Log {
-  const ignore = (): void => {};
   const open: Log["open"] = (name, reader) => {
     const { isShortened = false, records = [] } = recorded.get(name) ?? {};
     queueMicrotask(() => {
