@@ -11,8 +11,8 @@ import { SILENCE_MS } from "./notify-link.js";
 const WAIT_MS = 1_000;
 
 /** @throws InvalidOptionError, StateManagerError */
-export async function probeListen(address: Address): Promise<void> {
-  const connections = new Connections(address);
+export async function probeListen(address: Address, clientTimeoutMs?: number): Promise<void> {
+  const connections = new Connections(address, clientTimeoutMs);
   if (await notificationArrives(connections, connections).finally(() => connections.close())) return;
   throw new StateManagerError(
     "notifications do not arrive on this PostgreSQL connection, as happens behind a pooler in transaction mode",
