@@ -38,8 +38,7 @@ it("counts each signal that was committed in time, once, with two replicas", asy
   for (const id of ids) await web.workflows.signal(id, "approved", id);
   passDeadline();
   const [one, other] = await Promise.all([startReplica(), startReplica()]);
-  await using _one = one;
-  await using _other = other;
+  onTestFinished(async () => void (await Promise.all([one.stop(), other.stop()])));
   for (const id of ids) expect((await one.workflows.result(id)).output).toEqual({ review: id });
   const pool = new Pool({ connectionString: storage });
   onTestFinished(() => pool.end());

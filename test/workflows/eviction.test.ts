@@ -9,7 +9,7 @@ import { SimulatedClock, testApp } from "../../src/testing/index.js";
 import { sequential, type StepDefinition, workflows, type WorkflowsOptions } from "../../src/workflows.js";
 import { StoreSpace } from "../../src/workflows/state/store-space.js";
 import { heldRunsOf } from "../../src/workflows/workflows.js";
-import { recorder, welcome } from "../app/shop.js";
+import { welcome } from "../app/shop.js";
 import { orchestrated, settling } from "./kit.js";
 
 const BYTES_MAX = 500_000;

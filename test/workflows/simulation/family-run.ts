@@ -101,8 +101,10 @@ async function judge(flows: Workflows): Promise<boolean> {
     assert.ok(hasEnded(child), `the parent has ended before ${child.id}`);
     const closedMs = steps["open[undo]"]?.startedMs ?? Infinity;
     assert.ok(Number(child.endedMs) <= closedMs, `the parent's undo began before the end of ${child.id}`);
+    // A charge that was cut off leaves the undo uncertain, although every undo step has completed.
+    const isUndone = child.undo === "completed" || child.undo === "uncertain";
     for (const next of descendants.filter((other) => isRetryOf(other, child)))
-      assert.ok(child.undo === "completed" && Number(child.endedMs) <= next.createdMs, `${next.id} began too early`);
+      assert.ok(isUndone && Number(child.endedMs) <= next.createdMs, `${next.id} began too early`);
   }
   if (undo === "failed") assert.equal(steps["open[undo]"]?.startedMs, undefined, "the parent's undo has gone on");
   return undo === "failed";
