@@ -4,7 +4,7 @@ import type { Progress } from "../store/ledger.js";
 import type { SettingValues } from "./requests.js";
 
 /** The keys of the alarms by which the tasks machine deletes what is past its retention. */
-export const RETENTION_ALARMS: readonly string[] = ["forget", "dead", "trail"];
+export const RETENTION_ALARMS: readonly string[] = ["forget", "dead", "spent", "trail"];
 
 /** The longest retention that an option accepts: 100 years. */
 export const FOREVER_MS = 100 * 365 * 86_400_000;

@@ -4,9 +4,10 @@ import { holdOf } from "./holds.js";
 import { stillAwaited, unfinished } from "./refusals.js";
 import type { RequestOf, TaskOutcome } from "./requests.js";
 import { forgetTask } from "./retention.js";
+import { freeId } from "./spent-ids.js";
 
 export function deleteTask(board: Board, { task: id, reason, by }: RequestOf<"task.delete">): TaskOutcome {
-  if (!board.has(id)) return { type: "task.deleted", existed: false };
+  if (!board.has(id)) return { type: "task.deleted", existed: freeId(board, id) };
   if (board.end(id) === undefined) return { refusal: unfinished(id, board.stand(id).state) };
   const hold = holdOf(board, id);
   const link = board.row(id)[1]?.link;
@@ -18,6 +19,7 @@ export function deleteTask(board: Board, { task: id, reason, by }: RequestOf<"ta
     return { refusal: stillAwaited(id, owner, "let the actor leave its state, or delete the actor") }; // HTK2
   }
   forgetTask(board, id);
+  freeId(board, id);
   board.note("task.deleted", id, null, {
     message: `${board.actor(by)} deleted it${reason === "" ? "" : `: ${reason}`}`,
   });

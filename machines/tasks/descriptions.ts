@@ -169,8 +169,6 @@ export interface TasksHealth {
   readonly behindOldRate: number;
   /** The few such keys for which the most tasks wait. */
   readonly oldRates: readonly OldRate[];
-  /** The bounds that have lately deleted ended tasks before their time. Absent if none has, and with a backlog. */
-  readonly retentionCuts?: readonly RetentionCut[];
   /** The types of the tasks that have failed three times or more and are still retried. Absent if there are none. */
   readonly retrying?: readonly RetryingTasks[];
   /** The links that are not known to work, first those for which the most tasks wait. Absent if there are none. */
@@ -196,12 +194,6 @@ export interface RetryingTasks {
   /** The task that has failed most often. */
   readonly id: string;
   readonly attempts: number;
-}
-
-export interface RetentionCut {
-  readonly bound: "endedMax" | "deadMax" | "endedBytesMax";
-  /** For how long the deleted task was kept, in milliseconds. */
-  readonly keptMs: number;
 }
 
 /** One operation of the board's: who did what, and when. */

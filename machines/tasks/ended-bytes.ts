@@ -34,10 +34,15 @@ export function uncountBytes(board: Board, id: string): void {
   }
 }
 
-/** Returns the oldest large task if those that count with this state exceed their bound. Dead tasks have their own. */
-export function oldestBeyondBytes(board: Board, state: TaskEnd["state"]): string | undefined {
-  const table = tableOf(state);
+/** Returns the oldest large task if those that are not dead exceed their bound. */
+export function oldestBeyondBytes(board: Board): string | undefined {
+  const table = tableOf("completed");
   return totalOf(board, table) > board.limits.endedBytesMax ? board.table(table).first() : undefined;
+}
+
+/** Returns how many bytes the large dead tasks take. */
+export function deadBytesOf(board: Board): number {
+  return totalOf(board, tableOf("dead"));
 }
 
 function tableOf(state: TaskEnd["state"]): string {

@@ -15,7 +15,7 @@ import { serialLimitOf } from "./sequences.js";
 
 /** Returns the refusal if the task has to wait for room. */
 export function enqueueOne(board: Board, { id: ownId, atMs, task, refusal: given }: EnqueuedTask): TaskRefusal | null {
-  const wish = { ...task, id: task.id === "" ? ownId : task.id };
+  const wish = task.id === "" ? { ...task, id: ownId, ...(board.window === null && { isUnnamed: true }) } : task;
   // Debounced calls that arrive late must still collapse, so their delay begins now.
   const createdMs = wish.debounce === undefined ? Math.min(atMs, board.nowMs) : board.nowMs;
   board.count(weigh(wish.input));

@@ -8,7 +8,6 @@ import type { OldRate, TasksHealth } from "./descriptions.js";
 import { countAt, type Gate, limitAt, linesAt } from "./limit-lines.js";
 import { findLinkHealth } from "./links/outages.js";
 import type { RateLimit } from "./requests.js";
-import { recentCuts } from "./retention-cuts.js";
 import { findRetrying } from "./retrying.js";
 
 /** Allowances that return `perMs` after their tasks started. */
@@ -33,7 +32,6 @@ export function healthOf(board: Board): TasksHealth {
   const reachable = board.window === null ? [] : lanes;
   const behindKeysMax = countBehindKeysMax(board, reachable);
   const behindMemory = findBehindMemory(board, reachable);
-  const retentionCuts = recentCuts(board);
   const retrying = findRetrying(board);
   const links = findLinkHealth(board);
   return {
@@ -42,7 +40,6 @@ export function healthOf(board: Board): TasksHealth {
     ...(board.window === null ? stored > 0 && { stranded: stored } : { backlog: stored }),
     ...(behindKeysMax > 0 && { behindKeysMax }),
     ...(behindMemory !== null && { behindMemory }),
-    ...(retentionCuts.length > 0 && { retentionCuts }),
     ...(retrying.length > 0 && { retrying }),
     ...(links.length > 0 && { links }),
     behindOldRate: oldRates.reduce((sum, { waiting }) => sum + waiting, 0),

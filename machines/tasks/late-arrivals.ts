@@ -9,6 +9,7 @@ import { findTask } from "./find-task.js";
 import type { TaskOutcome, TaskWish } from "./requests.js";
 import { termsOf, toTask } from "./rows.js";
 import { CREATED } from "./short-forms.js";
+import { findSpent } from "./spent-ids.js";
 
 export function dueMsAfter(wish: TaskWish, createdMs: number): number {
   return Math.max(wish.runAtMs ?? 0, createdMs + (wish.debounce?.delayMs ?? wish.delayMs ?? 0));
@@ -31,7 +32,7 @@ function expireAt(board: Board, id: string, expiresMs: number): void {
 }
 
 export function isKnown(board: Board, { id, idempotencyKey: key }: TaskWish): boolean {
-  if (findTask(board, id).place !== "absent") return true;
+  if (findTask(board, id).place !== "absent" || findSpent(board, id, key ?? null) !== undefined) return true;
   return typeof key === "string" && (idOfKey(board, key) ?? rowByKey(board, key)) !== undefined;
 }
 

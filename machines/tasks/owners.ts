@@ -19,11 +19,16 @@ export function isStepId(id: string): boolean {
   return STEP_ID.test(id);
 }
 
+/** Whether a workflow step has created the task with this id and type. */
+export function isStepTask(id: string, type: string): boolean {
+  return type.startsWith(STEP_TYPE) && isStepId(id);
+}
+
 /** Returns undefined for a task without an owner. The task may be in the backlog. */
 export function ownerOf(board: Board, id: string, row: TaskRow): Pick<TaskSummary, "actor" | "isAwaited"> | undefined {
   const actor = row[1]?.actor;
   if (actor !== undefined) return { actor, isAwaited: holdOf(board, id) !== undefined };
-  if (!row[0].startsWith(STEP_TYPE) || !isStepId(id)) return undefined;
+  if (!isStepTask(id, row[0])) return undefined;
   if (!board.has(id)) return { isAwaited: roundOfRow(row) === 0 };
   return { isAwaited: board.end(id) === undefined && board.stand(id).round === 0 };
 }

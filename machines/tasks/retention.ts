@@ -4,6 +4,8 @@
  * A dead task that leaves `ends` moves whole into `dead`, and its idempotency key into `dead keys`. There it has limits
  * of its own, so successes cannot evict it.
  *
+ * A bound that deletes a task early keeps its id: see `spent-ids.ts`. For dead tasks, see `dead-bound.ts`.
+ *
  * A task that is to be forgotten while an actor holds it moves whole into `kept`, until the actor releases it.
  *
  * With a backlog, memory has only the latest ended tasks, and the root purges the others. A task that memory forgets
@@ -12,11 +14,12 @@
 import { markDeleted } from "./backlog/records.js";
 import { type Board, weigh } from "./board.js";
 import { forgetLatest } from "./coalescing.js";
+import { countDeath, forgetDeathsIfRoom } from "./dead-bound.js";
 import { countBytes, oldestBeyondBytes, uncountBytes } from "./ended-bytes.js";
 import { holdOf } from "./holds.js";
 import { INLINE_BYTES_MAX, type TaskEnd } from "./requests.js";
-import { forgetCuts, noteCut } from "./retention-cuts.js";
 import { type DeadRow, type EndRow, toStand } from "./rows.js";
+import { keepId } from "./spent-ids.js";
 
 /** How long a result that no notice holds is kept beyond `endedMax`. */
 export const FETCH_MS = 10_000;
@@ -25,22 +28,23 @@ export function keepEnd(board: Board, end: TaskEnd, startedMs: number | null): v
   const { endedMax, endedMs, deadMs } = board.limits;
   board.setEnd(end, startedMs);
   countBytes(board, end);
-  keepWithinBytes(board, end);
+  if (end.state === "dead") countDeath(board, end.id);
+  else keepWithinBytes(board, end.id);
   if (end.state === "dead" && deadMs < endedMs) return evict(board, end.id);
   if (board.ends.size === 1) board.wakeAt("forget", board.nowMs + endedMs);
   // Two for one: the limit may have been lowered.
   for (let rest = 2; rest > 0 && board.ends.size > endedMax; rest -= 1) {
     const oldest = board.ends.first() ?? "";
     if (isToStay(board, oldest)) return;
-    if (board.stand(oldest).state !== "dead") noteCut(board, "endedMax", oldest);
+    if (board.stand(oldest).state !== "dead") keepId(board, oldest);
     evict(board, oldest);
   }
 }
 
 /** Forgets the oldest large tasks: two in any case, and more while the decision has room. */
-function keepWithinBytes(board: Board, { id: newest, state }: TaskEnd): void {
+function keepWithinBytes(board: Board, newest: string): void {
   for (let count = 0; count < 2 || !board.isFull; count += 1) {
-    const id = oldestBeyondBytes(board, state);
+    const id = oldestBeyondBytes(board);
     if (id === undefined || id === newest) return;
     const end = board.kept.get(id) === undefined ? board.endRow(id) : undefined;
     if (end === undefined) {
@@ -49,7 +53,7 @@ function keepWithinBytes(board: Board, { id: newest, state }: TaskEnd): void {
     }
     const isHeld = holdOf(board, id) !== undefined;
     if ((isHeld && board.isFull) || mayBeFetched(board, end)) return;
-    noteCut(board, "endedBytesMax", id);
+    keepId(board, id);
     const row = wholeRow(board, id, end);
     removeEnded(board, id);
     if (isHeld) keep(board, id, row);
@@ -75,7 +79,6 @@ export function forgetInTime(board: Board): void {
     if (untilMs > board.nowMs || board.isFull) return board.wakeAt("forget", untilMs);
     evict(board, id);
   }
-  forgetCuts(board);
 }
 
 function evict(board: Board, id: string): void {
@@ -149,10 +152,11 @@ export function forgetDead(board: Board): void {
     const diedMs = toStand((board.dead.get(id) as DeadRow)[1][0]).sinceMs;
     const untilMs = board.dead.size > deadMax ? board.nowMs : board.past(diedMs) + deadMs;
     if (untilMs > board.nowMs || board.isFull) return board.wakeAt("dead", untilMs);
-    if (board.dead.size > deadMax) noteCut(board, "deadMax", id);
+    if (board.dead.size > deadMax) keepId(board, id);
     expire(board, id);
     if (holdOf(board, id) !== undefined) keep(board, id, board.dead.get(id) as DeadRow);
     dropDead(board, id);
+    forgetDeathsIfRoom(board);
   }
 }
 

@@ -27,8 +27,6 @@ export class QueueMonitor {
   readonly #rates: LogLimiter;
   readonly #stranded: LogLimiter;
   readonly #bounds: LogLimiter;
-  /** A busy queue stays at such a bound, so each is logged once in a term. */
-  readonly #loggedCuts = new Set<string>();
   /** Undefined for a silent node, and after `close`. */
   #core: NodeCore | undefined;
   #timer: Timer | null = null;
@@ -92,12 +90,6 @@ export class QueueMonitor {
       const { waiting, reason } = behindMemory;
       const message = `${waiting} due tasks stay in the backlog, because ${reason}: cancel tasks, or raise tasksMax`;
       log.warn({ event: "tasks.heldUp", path, bound: "tasksMax", waiting }, message);
-    }
-    for (const { bound, keptMs } of health.retentionCuts ?? []) {
-      if (this.#loggedCuts.has(bound)) continue;
-      this.#loggedCuts.add(bound);
-      const message = `ended tasks are deleted after ${keptMs} ms, before their retention is over, and their ids can be used again: raise ${bound}, or use PostgreSQL`;
-      log.warn({ event: "tasks.retentionCut", path, bound, keptMs }, message);
     }
     for (const { key, waiting, reason } of oldRates)
       if (this.#rates.admit(key) !== null) log.warn({ event: "tasks.oldRate", path, key, waiting }, reason);

@@ -19,6 +19,17 @@ test.for([{ id: "order-7" }, { idempotencyKey: "order-7" }])(
   },
 );
 
+test("a repeated create runs nothing after a bound has deleted its task, and its result says why it is gone", async () => {
+  const { world, shop, a } = await hostedTree({ tasks: { endedMax: 1 } });
+  const shipped: string[] = [];
+  await world.settle(tasks(a).work({ ship: ({ id }) => void shipped.push(id) }));
+  const create = (id: string) => world.settle(tasks(shop).create({ type: "ship", id }));
+  for (const id of ["order-7", "order-8"]) await world.settle((await create(id)).result);
+  const { isNew, result } = await create("order-7");
+  const gone = { reason: "UNKNOWN_TASK", message: expect.stringContaining("only its id") };
+  expect([isNew, await world.failure(result), shipped]).toMatchObject([false, gone, ["order-7", "order-8"]]);
+});
+
 test("versions of one type share an id", async () => {
   const { world, shop, a } = await hostedTree();
   await world.settle(tasks(a).work({ ship: () => "parcel" }));

@@ -37,37 +37,35 @@ function complete(board: TaskBoard, id: string, input: unknown): void {
   board.complete("a", board.given("a")[0]?.token ?? 0);
 }
 
-it("endedBytesMax deletes the oldest large tasks, keeps the small ones, and is reported", () => {
+it("endedBytesMax deletes the oldest large tasks, and keeps the small ones", () => {
   const board = withDead({ endedBytesMax: 5_000 });
   complete(board, "small", "x");
   for (const id of ["1", "2"]) complete(board, id, "x".repeat(2_000));
-  expect(board.ask("", { type: "task.health" })).not.toHaveProperty("health.retentionCuts");
-  board.pass(700);
   complete(board, "3", "x".repeat(2_000));
   expect(["small", "1", "2", "3"].map((id) => board.view.has(id))).toEqual([true, false, true, true]);
-  const retentionCuts = [{ bound: "endedBytesMax", keptMs: 700 }];
-  expect(board.ask("", { type: "task.health" })).toMatchObject({ health: { retentionCuts } });
   board.pass(DAY_MS);
-  expect(board.tables.names.filter((name) => /^(large|retention)/.test(name))).toEqual([]);
+  expect(board.tables.names.filter((name) => /^(large|spent)/.test(name))).toEqual([]);
 });
 
-it("dead tasks have their own endedBytesMax, which a redrive frees", () => {
-  const board = withDead({ endedBytesMax: 5_000 });
-  const die = (id: string): void => {
-    board.create(id, { input: "x".repeat(2_000) });
+it("dead tasks beyond endedBytesMax stay, and only a type that keeps dying is rejected until there is room", () => {
+  const board = withDead({ endedBytesMax: 250_000 });
+  const ids = Array.from({ length: 300 }, (_, place) => `dead-${place}`);
+  const died = ids.filter((id) => {
+    if (
+      board.ask("boss", { type: "task.create", task: { id, type: "t", input: "x".repeat(2_000) } }) === "TOO_MANY_TASKS"
+    )
+      return false;
     board.fail("a", board.given("a")[0]?.token ?? 0, true);
-  };
-  for (const id of ["1", "2", "3"]) die(id);
-  for (const id of ["4", "5", "6"]) complete(board, id, "x".repeat(2_000));
-  expect(["1", "2", "3"].map((id) => board.view.has(id))).toEqual([false, true, true]);
-  board.ask("boss", { type: "task.redrive", id: "3" });
-  expect(board.tables.size("large dead")).toBe(1);
-});
-
-it("endedMax is reported when it deletes a task before its time", () => {
-  const board = withDead({ endedMax: 1 });
-  for (const id of ["1", "2"]) complete(board, id, null);
-  expect(board.ask("", { type: "task.health" })).toMatchObject({ health: { retentionCuts: [{ bound: "endedMax" }] } });
+    return true;
+  });
+  expect([died.length < ids.length, died.every((id) => board.see(id) === "dead")]).toEqual([true, true]);
+  const create = (type: string) => board.ask("boss", { type: "task.create", task: { id: type, type } });
+  expect(create("t")).toBe("TOO_MANY_TASKS");
+  expect(create("healthy")).toMatchObject({ type: "task.created" });
+  for (const id of died.slice(0, 100)) board.ask("boss", { type: "task.delete", task: id, reason: "" });
+  expect(create("t")).toMatchObject({ type: "task.created" });
+  board.pass(7 * DAY_MS);
+  expect(board.tables.names.filter((name) => /^(large|late)/.test(name))).toEqual([]);
 });
 
 it("an id that release 0.1.0 has reused hides the archived task", () => {
