@@ -9,8 +9,9 @@ import { relayProgress } from "./links/tables.js";
 import { beginWindow } from "./rate-limits.js";
 import { refuseClaimant, refuseFull, refuseValue, staleToken, unknownTask, unknownWorker } from "./refusals.js";
 import type { ClaimName, RequestOf, TaskAnswer, TaskOutcome } from "./requests.js";
-import { type Claim, toLoadRow } from "./rows.js";
+import { type Claim, type Task, toLoadRow } from "./rows.js";
 import { NOTED } from "./short-forms.js";
+import { hasWaitedTooLong } from "./waits.js";
 import { takeWake } from "./wakes.js";
 
 type Settlement = RequestOf<"task.complete" | "task.fail" | "task.release">;
@@ -28,16 +29,28 @@ export function ownClaim(board: Board, { token }: ClaimName): Claim | undefined 
 }
 
 /** By hand: one of those who want it gets it, by the order of the log. */
-export function claimByHand(board: Board, { worker: workerId, id }: RequestOf<"task.claim">): TaskOutcome {
+export function claimByHand(board: Board, request: RequestOf<"task.claim">): TaskOutcome {
+  const { worker: workerId, id, lentSlots } = request;
   const worker = ownWorker(board, workerId);
   if (worker === null) return { refusal: unknownWorker(workerId) };
   if (!board.has(id)) return { refusal: unknownTask(id) };
+  if (typeof lentSlots === "number") return claimOnLoan(board, worker, board.task(id), lentSlots);
   const stand = board.stand(id);
   const task = board.task(id);
   if (board.isPaused(task.type)) return loseClaim(board, id, workerId);
   if (stand.state !== "waiting") return loseClaim(board, id, workerId);
   const refusal = refuseClaimant(worker, task) ?? refuseFull(worker, task.cost, board.load(workerId).used);
   return refusal === null ? { type: "task.claimed", assignment: assign(board, task, worker, 0) } : { refusal };
+}
+
+/** The worker asks again and again, so a task that is not available leaves no note. */
+function claimOnLoan(board: Board, worker: Worker, task: Task, lentSlots: number): TaskOutcome {
+  const refusal = refuseClaimant(worker, task);
+  if (refusal !== null) return { refusal };
+  const { state, worker: owner } = board.stand(task.id);
+  const isAvailable = state === "waiting" && !board.isPaused(task.type) && !hasWaitedTooLong(board, task);
+  if (!isAvailable || task.cost > lentSlots) return { type: "task.taken", state, worker: owner };
+  return { type: "task.claimed", assignment: assign(board, task, worker, 0) };
 }
 
 function loseClaim(board: Board, id: string, loser: string): TaskAnswer {

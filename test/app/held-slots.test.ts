@@ -1,20 +1,18 @@
-/** An application wraps its handlers, which must not hide their waits from the monitor of slots. */
+/** An application wraps its handlers, which must not hide their waits from the lender of slots. */
 import { expect, it } from "vitest";
 import { type App, startApp } from "../../src/app.js";
-import { SimulatedClock } from "../../src/testing/world/simulated-clock.js";
-import { double, recorder } from "./shop.js";
+import { testApp } from "../../src/testing/index.js";
+import { double } from "./shop.js";
 
-it("names a declared handler that holds the slot which it waits for", async () => {
-  const clock = new SimulatedClock();
-  const settle = async <Value>(promise: Promise<Value>): Promise<Value> => {
-    const [value] = await Promise.all([promise, clock.advance(5_000)]);
-    return value;
-  };
-  const { logger, warnings } = recorder();
-  const tasks = double.handler(async ({ input }) => await (await app.tasks.create(double, input)).result, { slots: 1 });
-  const app: App = await settle(startApp({ name: "shop", storage: "memory", clock, logger, tasks }));
-  await settle(app.tasks.create(double, 1));
-  await clock.advance(35_000);
-  expect(warnings).toMatchObject([{ event: "tasks.slotsHeld" }]);
-  await settle(app.stop({ timeoutMs: 1_000 }));
+it.for([
+  ["startApp", (options: object) => startApp({ name: "shop", storage: "memory", logger: "silent", ...options })],
+  ["testApp", (options: object) => testApp(options)],
+] as const)("under %s, a declared handler lends its only slot to the task that it awaits", async ([, start]) => {
+  const tasks = double.handler(
+    async ({ input }): Promise<number> =>
+      input === 0 ? 1 : 2 * (await (await app.tasks.create(double, input - 1)).result),
+    { slots: 1 },
+  );
+  await using app: Pick<App, "tasks"> & AsyncDisposable = await start({ tasks });
+  expect(await (await app.tasks.create(double, 3)).result).toBe(8);
 });

@@ -1,11 +1,11 @@
-/** Handlers that hold all slots while they wait for tasks which need one. */
+/** Handlers that hold all slots, and lend them if they wait for tasks which need one. */
 import { expect, it, vi } from "vitest";
 import { Observer } from "../../src/operations/observe/observer.js";
-import { type Task, tasks, type Tasks } from "../../src/services.js";
+import { type Task, type TaskContext, tasks, type Tasks } from "../../src/services.js";
 import { hostedTree } from "../coordination/kit.js";
 import { forever } from "../tree/node/kit.js";
 
-type Wait = (task: Task, queue: Tasks) => Promise<unknown>;
+type Wait = (task: Task, queue: Tasks, handler?: TaskContext) => Promise<unknown>;
 
 /** A worker with two slots. An album waits for a task of the type that its input names. */
 async function withWorker(options: { readonly prefetch?: number } = {}, wait: Wait = ({ result }) => result) {
@@ -13,46 +13,79 @@ async function withWorker(options: { readonly prefetch?: number } = {}, wait: Wa
   const warn = vi.fn<(fields: object, message: string) => void>();
   const a = world.node({ path: "shop.worker", logger: { debug: () => {}, info: () => {}, warn, error: warn } });
   await world.up(shop, a);
-  const run = async (type: string, input?: string) => await wait(await tasks(a).create({ type, input }), tasks(a));
-  const album = ({ input }: { input: unknown }) => run(String(input), "thumbnail");
+  const run = async (type: string, input?: string, handler?: TaskContext) =>
+    await wait(await tasks(a).create({ type, input }), tasks(a), handler);
+  const album = (task: TaskContext) => run(String(task.input), "thumbnail", task);
   await world.settle(tasks(a).work({ album, thumbnail: () => "small", video: forever }, { slots: 2, ...options }));
   const runTwo = (type: string, input?: string) => Promise.allSettled([run(type, input), run(type, input)]);
   const problems = () => world.settle(new Observer(b).read("attention", {}));
   return { world, b, warn, runTwo, problems };
 }
 
-it.each([{}, { prefetch: 2 }])("names them once in the log, and as a problem, with %o", async (options) => {
-  const { world, warn, runTwo, problems } = await withWorker(options);
-  void runTwo("album", "thumbnail");
-  await world.run(35_000);
-  const remedy = expect.stringContaining("{ slots");
-  expect(warn.mock.calls).toMatchObject([
-    [{ event: "tasks.slotsHeld", holders: ["album"], awaited: ["thumbnail"] }, remedy],
-  ]);
-  await world.run(900_000);
-  expect(warn).toHaveBeenCalledOnce();
-  const found = await problems();
-  expect(found).toContainEqual(expect.objectContaining({ state: "blocked", remedy }));
-  expect(JSON.stringify(found)).not.toContain("add workers");
+const BOTH_SMALL = [{ value: "small" }, { value: "small" }];
+
+it.each([{}, { prefetch: 1 }, { prefetch: 2 }])(
+  "awaited tasks run in the slots of their waiters, with %o",
+  async (options) => {
+    const { world, warn, runTwo } = await withWorker(options);
+    const startMs = world.nowMs;
+    expect(await world.settle(runTwo("album", "thumbnail"))).toMatchObject(BOTH_SMALL);
+    expect(world.nowMs - startMs).toBeLessThan(500);
+    expect(warn).not.toHaveBeenCalled();
+  },
+);
+
+it("handlers may wait for their own type", async () => {
+  const { world, runTwo } = await withWorker();
+  expect(await world.settle(runTwo("album", "album"))).toMatchObject(BOTH_SMALL);
 });
 
-it("ends the problem when the awaited type gets slots", async () => {
-  const { world, b, runTwo, problems } = await withWorker();
-  const results = runTwo("album", "thumbnail");
-  await world.run(35_000);
-  expect(await problems()).toHaveLength(1);
-  await world.settle(tasks(b).work({ thumbnail: () => "small" }));
-  await world.settle(results);
-  expect(await problems()).toEqual([]);
+it("a handler lends its slot beside one that never ends", async () => {
+  const { world, b } = await withWorker();
+  await world.settle(tasks(b).create({ type: "video" }));
+  const { result } = await world.settle(tasks(b).create({ type: "album", input: "thumbnail" }));
+  expect(await world.settle(result)).toBe("small");
 });
 
-it("names handlers that wait for their own type", async () => {
-  const { world, warn, runTwo } = await withWorker();
-  void runTwo("album", "album");
-  await world.run(35_000);
-  expect(warn.mock.calls).toMatchObject([
-    [{ holders: ["album"], awaited: ["album"] }, expect.stringContaining("another type")],
-  ]);
+it.each([1, 3])("a long queue of waiters, each with %i tasks, never works beyond its slots", async (count) => {
+  const { world, a, b } = await hostedTree();
+  const running = { albums: 0, working: 0 };
+  const most = { ...running };
+  const during = async (what: keyof typeof running, act: () => Promise<unknown>): Promise<void> => {
+    most[what] = Math.max(most[what], (running[what] += 1));
+    await act();
+    running[what] -= 1;
+  };
+  const work = () => during("working", () => new Promise<void>((end) => void a.clock.setTimeout(end, 200)));
+  const thumbnail = async () => await (await tasks(a).create({ type: "thumbnail" })).result;
+  const album = () =>
+    during("albums", async () => {
+      await Promise.all(Array.from({ length: count }, thumbnail));
+      await work();
+    });
+  const albums = await world.settle(Promise.all(Array.from({ length: 12 }, () => tasks(b).create({ type: "album" }))));
+  await world.settle(tasks(a).work({ album, thumbnail: work }, { slots: 3 }));
+  await world.settle(Promise.all(albums.map(({ result }) => result)));
+  expect(most).toEqual({ albums: 3, working: 3 });
+});
+
+it("an awaited task that is delayed, fails once or is costly gets its loan too", async () => {
+  const { world, a, b } = await hostedTree();
+  const terms = { delayMs: 3_000, cost: 2, retry: { maxAttempts: 2 } };
+  const album = async () => await (await tasks(a).create({ type: "thumbnail", ...terms })).result;
+  const thumbnail = ({ attempt }: TaskContext) => (attempt === 1 ? Promise.reject(new Error("bad")) : "small");
+  await world.settle(tasks(a).work({ album, thumbnail }, { slots: 2 }));
+  const { result } = await world.settle(tasks(b).create({ type: "album" }));
+  expect(await world.settle(result)).toBe("small");
+});
+
+it("a caller's wait gets no slot from handlers that do not wait", async () => {
+  const { world, b, runTwo } = await withWorker();
+  void runTwo("video");
+  await world.run(1_000);
+  void runTwo("thumbnail");
+  await world.run(300_000);
+  expect(await world.settle(tasks(b).list({ type: "thumbnail", state: "waiting" }))).toHaveLength(2);
 });
 
 it.each([{}, { prefetch: 4 }])(
@@ -102,15 +135,21 @@ it("is silent while a caller awaits a batch of very long tasks", async () => {
 });
 
 it.each<[string, number, Wait]>([
-  ["Promise.all", 35_000, ({ result }) => Promise.all([result, forever()])],
-  ["Promise.allSettled", 35_000, ({ result }) => Promise.allSettled([result])],
-  ["Promise.race", 35_000, ({ result }) => Promise.race([result, forever()])],
-  ["catch", 35_000, ({ result }) => result.catch(() => null)],
-  ["the task's id", 35_000, ({ id }, queue) => queue.result(id, { timeoutMs: 600_000 })],
-  ["a callback", 700_000, ({ result }) => new Promise((resolve, reject) => void result.then(() => resolve(1), reject))],
-])("names handlers that wait through %s within %i ms", async (_, withinMs, wait) => {
-  const { world, warn, runTwo } = await withWorker({}, wait);
-  void runTwo("album", "thumbnail");
+  ["Promise.all", 500, ({ result }) => Promise.all([result]).then(([first]) => first)],
+  ["Promise.allSettled", 500, ({ result }) => Promise.allSettled([result]).then(() => "small")],
+  ["Promise.race", 500, ({ result }) => Promise.race([result, forever()])],
+  ["catch", 500, ({ result }) => result.catch(() => null)],
+  ["the task's id", 500, ({ id }, queue) => queue.result(id, { timeoutMs: 600_000 })],
+  ["a checkpoint", 500, ({ result }, _, task) => task?.checkpoint("thumbnail", () => result) ?? result],
+  [
+    "a callback",
+    700_000,
+    ({ result }) => new Promise((end, reject) => void result.then((value) => end(value), reject)),
+  ],
+])("handlers that wait through %s end within %i ms", async (_, withinMs, wait) => {
+  const { world, runTwo } = await withWorker({}, wait);
+  let results: unknown;
+  void runTwo("album", "thumbnail").then((both) => (results = both));
   await world.run(withinMs);
-  expect(warn.mock.calls.filter(([fields]) => "awaited" in fields)).toHaveLength(1);
+  expect(results).toMatchObject(BOTH_SMALL);
 });

@@ -14,7 +14,7 @@ import { onAbort } from "../../base/shared-listeners.js";
 import { type Deadline, deadlineOf } from "../../base/async/deadline.js";
 import type { BoardLine } from "../client/board-line.js";
 import type { RemoteBoard } from "../client/task-board.js";
-import { Follower } from "./task-follower.js";
+import { Follower, type WaitObserver } from "./task-follower.js";
 import { unpackValue } from "../client/task-values.js";
 
 const whyLate = (): string => "explain() shows what it waits for";
@@ -24,8 +24,8 @@ const nothing = (): void => {};
 const STRONG_MAX = 1_024;
 
 export class FollowedTasks {
-  /** The `serial` of the latest follower. */
-  added = 0;
+  /** Learns which results are awaited. */
+  observer: WaitObserver | null = null;
   readonly #board: RemoteBoard;
   readonly #followers = new Registry<Set<Follower>>();
   /** It holds its followers weakly, because an awaited one refers to its result. */
@@ -42,20 +42,11 @@ export class FollowedTasks {
 
   /** Before the board is asked; `confirm`, `forget` or `fail` is to follow. */
   add(id: string): Follower {
-    this.added += 1;
-    const follower = new Follower(id, this.added, this.#board.clock);
+    const follower = new Follower(id, this.#board.clock, this.observer);
     const others = this.#followers.get(id);
     if (others === undefined) this.#followers.add(id, new Set<Follower>().add(follower));
     else others.add(follower);
     return follower;
-  }
-
-  /** The later followers whose result is awaited, the oldest first. */
-  awaitedAfter(serial: number): readonly Follower[] {
-    return [...this.#followers.values()]
-      .flatMap((same) => [...same])
-      .filter((follower) => follower.isAwaited && follower.serial > serial)
-      .toSorted((one, other) => one.serial - other.serial);
   }
 
   /** As `add`, before a creation. The end of a deleted task with this id may still be on its way to another follower. */

@@ -48,11 +48,15 @@ interface Settlers {
   reject(error: unknown): void;
 }
 
+export interface WaitObserver {
+  /** Called at each use of a result whose task has not ended. */
+  waitBegan(wait: Follower): void;
+  waitEnded(wait: Follower): void;
+}
+
 /** One wait for one task. After `weaken`, its promise can be garbage collected unless a callback is attached to it. */
 export class Follower {
   readonly id: string;
-  /** Counts the node's followers from 1. */
-  readonly serial: number;
   /** Null until the board has answered. */
   round: number | null = null;
   /** The latest end that was told. */
@@ -62,19 +66,16 @@ export class Follower {
   /** Resolves the promise of the latest waiter. It serves only to find out who that is. */
   resolveWaiter: Settlers["resolve"] = nothing;
   readonly #clock: Clock;
+  readonly #observer: WaitObserver | null;
   #result: TaskResult | WeakRef<TaskResult> = new TaskResult(this);
   #isAwaited = false;
   /** Ends the waits of handlers under `testApp`. Null once the task is no longer followed. */
   #endWaits: (() => void) | null = nothing;
 
-  constructor(id: string, serial: number, clock: Clock) {
+  constructor(id: string, clock: Clock, observer: WaitObserver | null) {
     this.id = id;
-    this.serial = serial;
+    this.#observer = observer;
     this.#clock = clock;
-  }
-
-  get isAwaited(): boolean {
-    return this.#isAwaited;
   }
 
   /** Read it before `weaken`. */
@@ -92,6 +93,7 @@ export class Follower {
     this.#result = result;
     const endOthers = this.#endWaits;
     if (endOthers !== null) currentStart()?.awaitsResult();
+    if (endOthers !== null) this.#observer?.waitBegan(this);
     const end = endOthers === null ? undefined : beginLongWait({ clock: this.#clock, what: "task", id: this.id });
     if (end === undefined) return;
     this.#endWaits = () => {
@@ -109,6 +111,7 @@ export class Follower {
   }
 
   forgotten(): void {
+    if (this.#isAwaited) this.#observer?.waitEnded(this);
     this.#endWaits?.();
     this.#endWaits = null;
   }

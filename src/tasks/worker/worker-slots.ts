@@ -1,6 +1,13 @@
+interface Prefetched {
+  readonly id: string;
+  readonly type: string;
+  readonly cost: number;
+  readonly begin: (taken: number) => void;
+}
+
 /** The slots of a worker that prefetches: the board sends it more than it may run, and the rest waits here in order. */
 export class WorkerSlots {
-  readonly #waiting: { readonly type: string; readonly cost: number; readonly begin: () => void }[] = [];
+  readonly #waiting: Prefetched[] = [];
   #free: number;
 
   constructor(slots: number) {
@@ -11,12 +18,21 @@ export class WorkerSlots {
     return this.#waiting.map(({ type }) => type);
   }
 
-  /** Resolves when so many are the caller's, who gives them back by `free`. */
-  take(cost: number, type: string): Promise<void> {
+  /** Resolves when the task may start, with the number of slots that the caller gives back by `free`. */
+  take(cost: number, { id, type }: Pick<Prefetched, "id" | "type">): Promise<number> {
     return new Promise((begin) => {
-      this.#waiting.push({ type, cost, begin });
+      this.#waiting.push({ id, type, cost, begin });
       this.free(0);
     });
+  }
+
+  /** Starts a waiting task without slots of its own, if it costs at most `room`. Returns its cost, or else undefined. */
+  startOnLoan(id: string, room: number): number | undefined {
+    const place = this.#waiting.findIndex((each) => each.id === id && each.cost <= room);
+    const [task] = place === -1 ? [] : this.#waiting.splice(place, 1);
+    task?.begin(0);
+    this.free(0);
+    return task?.cost;
   }
 
   /** Returns a function that frees so many at its first call. */
@@ -34,7 +50,7 @@ export class WorkerSlots {
     for (let next = this.#waiting[0]; next !== undefined && next.cost <= this.#free; next = this.#waiting[0]) {
       this.#free -= next.cost;
       this.#waiting.shift();
-      next.begin();
+      next.begin(next.cost);
     }
   }
 }

@@ -1,10 +1,9 @@
 /**
- * Finds what only a node's detail shows: an overload, abandoned handlers that still run, handlers that hold the slots
- * which they wait for, and children whose requests `confine` has rejected.
+ * Finds what only a node's detail shows: an overload, abandoned handlers that still run, and children
+ * whose requests `confine` has rejected.
  */
 import { isAvailableState } from "../../../../machines/node/available.js";
 import { describeHandler } from "../../../tree/node/core/abandoned-handlers.js";
-import { describeHeldSlots, type HeldSlots, remedyForHeldSlots } from "../../../tree/node/core/held-slots.js";
 import { type NodeDetail, nodeOperations } from "../../../tree/node/operating/node-operations.js";
 import type { TreeRow } from "../../../tree/node/view/tree-view.js";
 import type { Source } from "../source.js";
@@ -15,7 +14,6 @@ import { describeOverload, type Overload } from "../../../tree/node/core/overloa
 interface Finding {
   readonly row: TreeRow;
   readonly abandoned: NodeDetail["abandoned"];
-  readonly heldSlots: HeldSlots | undefined;
   readonly overload: Overload | undefined;
   readonly rejected: NodeDetail["rejected"];
 }
@@ -25,17 +23,12 @@ const NODES_MAX = 200;
 const NODE_KEPT_MS = 10_000;
 
 export async function checkHandlers(source: Source): Promise<readonly Report[]> {
-  const problems = (await findAll(source)).flatMap(({ row: { path }, abandoned, heldSlots, overload, rejected }) => [
+  const problems = (await findAll(source)).flatMap(({ row: { path }, abandoned, overload, rejected }) => [
     ...(abandoned === undefined ? [] : [problemOf(path, abandoned)]),
-    ...(heldSlots === undefined ? [] : [slotsProblem(path, heldSlots)]),
     ...(overload === undefined ? [] : [overloadProblem(path, overload)]),
     ...(rejected === undefined ? [] : rejectionProblems(path, rejected)),
   ]);
   return [{ check: "handlers", problems }];
-}
-
-export async function findHeldSlots(source: Source): Promise<readonly HeldSlots[]> {
-  return (await findAll(source)).flatMap(({ heldSlots }) => heldSlots ?? []);
 }
 
 async function findAll(source: Source): Promise<readonly Finding[]> {
@@ -57,9 +50,9 @@ async function askNodes({ endpoint, within }: Source, rows: readonly TreeRow[]):
   const briefly = { ...within, timeoutMs: Math.ceil(within.timeoutMs / 3) };
   const answers = asked.map(async (row) => {
     const detail = await endpoint.call(row.path, nodeOperations.detail, undefined, briefly).catch(() => null);
-    const { abandoned, heldSlots, overload, rejected } = detail ?? {};
-    const isFine = (abandoned ?? heldSlots ?? overload ?? rejected) === undefined;
-    return isFine ? [] : [{ row, abandoned, heldSlots, overload, rejected }];
+    const { abandoned, overload, rejected } = detail ?? {};
+    const isFine = (abandoned ?? overload ?? rejected) === undefined;
+    return isFine ? [] : [{ row, abandoned, overload, rejected }];
   });
   return (await Promise.all(answers)).flat();
 }
@@ -69,15 +62,6 @@ function problemOf(path: string, { count, oldest }: NonNullable<NodeDetail["aban
     state: "warning",
     text: `${path} still runs ${counted(count, "abandoned handler")}`,
     remedy: `restart that process, and make these end when their signal aborts: ${named(oldest.map(describeHandler))}`,
-    link: ["node", path],
-  };
-}
-
-function slotsProblem(path: string, held: HeldSlots): Problem {
-  return {
-    state: "blocked",
-    text: describeHeldSlots(path, held),
-    remedy: remedyForHeldSlots(held),
     link: ["node", path],
   };
 }

@@ -7,7 +7,6 @@ import { LIMIT_MAX } from "../params.js";
 import type { Source } from "../source.js";
 import { keptSlowQueues, keptTasksHealth, keptUnhandledTasks, TASK_READINGS } from "../tasks.js";
 import { counted } from "../words.js";
-import { findHeldSlots } from "./handlers.js";
 import { findLinkProblems } from "./links.js";
 import { ifAny, named, NAMED_MAX, type Problem, type Report } from "./problem.js";
 
@@ -108,13 +107,7 @@ function describeRetrying({ type, count, id, attempts }: RetryingTasks): string 
 async function slowProblems(source: Source, stats: TasksStats): Promise<readonly Problem[]> {
   const slowest = (await keptSlowQueues(source, stats)).filter(({ isPaused }) => !isPaused);
   const nowMs = source.endpoint.clock.wallNow();
-  const [held] = slowest.length === 0 ? [] : await findHeldSlots(source).catch(() => []);
-  // More workers would only take more of the tasks that wait for others.
-  const remedy =
-    held === undefined
-      ? "if that is too long, add workers or raise the limit"
-      : `first give the tasks that ${named(held.holders)} awaits slots of their own, with handler(run, { slots })`;
-  const common = { state: "slow", remedy } as const;
+  const common = { state: "slow", remedy: "if that is too long, add workers or raise the limit" } as const;
   const first = slowest.slice(0, NAMED_MAX).map(({ type, sinceMs, explanation }): Problem => {
     const text = `Tasks of type ${type} have waited for ${spokenDuration(nowMs - sinceMs)}: ${explanation}`;
     return { ...common, text, link: ["tasks", "", { type }] };

@@ -1,0 +1,184 @@
+/**
+ * Lets handlers that await other tasks lend their slots. Without that, ten such handlers would hold all ten slots, and
+ * the awaited tasks would never start.
+ *
+ * A _loan_ is a task that a worker has claimed by its id, beyond the slots that the root sees. Only tasks that a handler
+ * of this node awaits get one: any other task might wait too, and so a whole queue would start at once.
+ *
+ * LND1. A loan starts only if it fits beside the worker's other loans and its handlers that do not wait.
+ * LND2. A loan ends with its task. The root counts it as a claim, and assigns nothing until the slots are free again.
+ */
+import type { Timer } from "../../base/time/clock.js";
+import { isManual } from "../../base/time/manual-clock.js";
+import type { RemoteBoard } from "../client/task-board.js";
+import type { Follower, WaitObserver } from "../creator/task-follower.js";
+import { releaseFrame, takeFrame } from "./handler-frames.js";
+import { firstOf, HandlerWaits } from "./handler-waits.js";
+import type { HeldTask, Holder, Loan, SlotAccount } from "./slot-account.js";
+
+/** The checks become rarer while nothing changes, because a handler may rightly wait for hours. */
+const CHECK_MIN_MS = 25;
+const CHECK_MAX_MS = 10_000;
+/** How often tasks that were not available are tried again, at most. */
+const REVIEW_MS = 1_000;
+/** How many tasks one worker asks for in vain before it waits for the next check. */
+const MISSES_MAX = 64;
+/** After so long without a change, a full worker takes the waits that no trace explains for those of its handlers. */
+const PRESUME_MS = 600_000;
+
+export class SlotLender implements WaitObserver {
+  readonly #board: RemoteBoard;
+  /** By the name of each one's frame. */
+  readonly #holders = new Map<string, Holder>();
+  readonly #waits = new HandlerWaits((frame) => this.#holders.get(frame));
+  #timer: Timer | null = null;
+  #delayMs = 0;
+  #reviewedAtMs = -Infinity;
+  #hasChanged = false;
+  #isChecking = false;
+  #hasEndedLoan = false;
+
+  constructor(board: RemoteBoard) {
+    this.#board = board;
+  }
+
+  /** Call it before a handler starts, and `ended` afterwards. */
+  started(account: SlotAccount, task: HeldTask, cost: number): Holder {
+    const holder: Holder = { task, cost, account, frame: takeFrame(), waits: 0 };
+    this.#holders.set(holder.frame.name, holder);
+    account.holders.add(holder);
+    account.isQuiet = false;
+    this.#changed();
+    return holder;
+  }
+
+  ended(holder: Holder): void {
+    const { account, frame } = holder;
+    this.#holders.delete(frame.name);
+    releaseFrame(frame);
+    account.holders.delete(holder);
+    account.isQuiet = false;
+    this.#changed();
+  }
+
+  waitBegan(wait: Follower): void {
+    if (this.#holders.size === 0) return;
+    this.#waits.add(wait);
+    this.#changed();
+  }
+
+  waitEnded(wait: Follower): void {
+    if (this.#waits.delete(wait) && this.#waits.size === 0) this.#changed();
+  }
+
+  #changed(): void {
+    this.#hasChanged = true;
+    if (this.#timer !== null && this.#delayMs <= CHECK_MIN_MS) return;
+    if (this.#timer !== null) this.#board.clock.clearTimeout(this.#timer);
+    this.#timer = null;
+    this.#planCheck();
+  }
+
+  #planCheck(): void {
+    if (this.#isChecking || this.#holders.size === 0 || this.#waits.size === 0) return;
+    const { clock } = this.#board;
+    // A test's clock stands still while its handlers wait.
+    const firstMs = isManual(clock) ? 0 : CHECK_MIN_MS;
+    this.#delayMs = this.#hasChanged ? firstMs : Math.min(CHECK_MAX_MS, Math.max(CHECK_MIN_MS, 2 * this.#delayMs));
+    this.#timer = clock.setTimeout(() => void this.#check(), this.#delayMs);
+  }
+
+  async #check(): Promise<void> {
+    if (this.#timer !== null) this.#board.clock.clearTimeout(this.#timer);
+    this.#timer = null;
+    this.#isChecking = true;
+    this.#hasChanged = false;
+    try {
+      do {
+        this.#hasEndedLoan = false;
+        await this.#lendWhereStuck();
+      } while (this.#hasEndedLoan);
+    } finally {
+      this.#isChecking = false;
+      this.#planCheck();
+    }
+  }
+
+  async #lendWhereStuck(): Promise<void> {
+    const nowMs = this.#board.clock.now();
+    const accounts = [...new Set(Array.from(this.#holders.values(), ({ account }) => account))];
+    const stuck = accounts.filter((account) => this.#mayBeStuck(account, nowMs));
+    if (stuck.length === 0) return;
+    if (nowMs - this.#reviewedAtMs >= REVIEW_MS) {
+      this.#reviewedAtMs = nowMs;
+      for (const account of accounts) account.tried = new WeakSet();
+      await this.#waits.review();
+    }
+    await this.#waits.traceNew();
+    this.#hasChanged ||= this.#waits.hasUntraced;
+    for (const account of stuck) {
+      if (nowMs - account.quietSinceMs >= PRESUME_MS) await this.#presumeWaits(account);
+      await this.#lend(account);
+    }
+  }
+
+  /** A worker whose handlers keep ending pays for no trace. One with a free slot can only lack room for a costly task. */
+  #mayBeStuck(account: SlotAccount, nowMs: number): boolean {
+    const wasQuiet = account.isQuiet;
+    if (!wasQuiet) account.quietSinceMs = nowMs;
+    account.isQuiet = true;
+    this.#hasChanged ||= !wasQuiet;
+    return account.isFull ? wasQuiet || account.hasWaiter : nowMs - account.quietSinceMs >= REVIEW_MS;
+  }
+
+  async #lend(account: SlotAccount): Promise<void> {
+    let misses = 0;
+    for (const [wait, owner] of this.#waits.owned) {
+      if (account.tried.has(wait) || account.unable.has(wait) || account.loans.has(wait.id)) continue;
+      if (!owner.account.holders.has(owner)) continue;
+      const { room } = account;
+      if (room <= 0 || misses === MISSES_MAX || !account.hasWaiter) return;
+      account.tried.add(wait);
+      const loan = await account.worker.borrow(wait.id, room);
+      if (loan === "never") account.unable.add(wait);
+      if (typeof loan === "string") misses += 1;
+      else void this.#follow(account, wait, loan);
+    }
+  }
+
+  async #follow(account: SlotAccount, wait: Follower, { cost, ended }: Loan): Promise<void> {
+    account.loans.set(wait.id, cost);
+    await ended;
+    account.loans.delete(wait.id); // LND2
+    // Its handler is about to go on, and needs the slot back. If the task is retried instead, a review finds that.
+    this.#waits.disown(wait);
+    this.#hasEndedLoan = true;
+    if (!this.#isChecking) await this.#check();
+  }
+
+  /**
+   * A callback hides a handler from the trace, so each handler may be waiting if there are as many waits for other types.
+   * Long handlers beside waiting callers look the same, so this lends only one slot, and never a worker's only one.
+   */
+  async #presumeWaits(account: SlotAccount): Promise<void> {
+    const { worker, holders } = account;
+    if (worker.slots === 1 || !account.isFull || account.hasWaiter) return;
+    account.quietSinceMs = this.#board.clock.now();
+    const others = worker.types.filter((type) => ![...holders].some(({ task }) => task.type === type));
+    if (others.length === 0) return;
+    const waits = firstOf(this.#waits.unowned, holders.size + MISSES_MAX);
+    const types = await Promise.all(waits.map(({ id }) => this.#typeOf(id)));
+    const starved = waits.filter((_, place) => others.includes(types[place] ?? ""));
+    // Waits tend to begin in the order of their handlers, so this one stays longest.
+    const newest = [...holders].at(-1);
+    if (newest === undefined || starved.length < holders.size) return;
+    for (const wait of starved) this.#waits.presume(wait, newest);
+  }
+
+  async #typeOf(id: string): Promise<string | undefined> {
+    const describe = (until?: AbortSignal) => this.#board.ask<"task.described">({ type: "task.describe", id }, until);
+    // An outage has its own warnings.
+    const answer = await this.#board.within({ timeoutMs: CHECK_MAX_MS }, describe).catch(() => null);
+    return answer?.task.type;
+  }
+}
