@@ -93,7 +93,7 @@ const isWhole: Check = (value) => value === 0 || isCount(value);
 const isOriginal = fields({ id: isText, createdMs: isMs, round: isWhole });
 const isCopyEnd = anyOf(
   fields({ state: (state) => state === "completed" }),
-  fields({ state: (state) => state === "failed", error: isError }),
+  fields({ state: (state) => state === "failed", error: isError, isExpired: optional((value) => value === true) }),
 );
 
 /** For each request of a link. A copy's task has `TASK_SHAPE` once it has its id. */

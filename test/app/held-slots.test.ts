@@ -6,7 +6,7 @@ import { double } from "./shop.js";
 
 it.for([
   ["startApp", (options: object) => startApp({ name: "shop", storage: "memory", logger: "silent", ...options })],
-  ["testApp", (options: object) => testApp(options)],
+  ["testApp", (options: object) => testApp({ name: "shop", ...options })],
 ] as const)("under %s, a declared handler lends its only slot to the task that it awaits", async ([, start]) => {
   const tasks = double.handler(
     async ({ input }): Promise<number> =>

@@ -1,8 +1,9 @@
 /**
- * Expires an original that an outage has kept from its site.
+ * Expires an original that an outage has kept from the other queue.
  *
  * Head office assigns tasks to a link until its lease ends, and cannot know which of them have arrived (LNK1). The site
  * knows that, but its clock may be wrong. So if an assignment looks overdue, the link asks before it makes the copy.
+ * It asks the site's own queue in the same way about a task that goes up.
  *
  * LNK5. A linked original expires only under its link's present claim, and only if it cannot have had a copy, unless
  *       head office was restored to a time before that copy was released.
@@ -41,7 +42,7 @@ export function expireIfOverdue(board: Board, { token, linkAgeMs }: RequestOf<"l
   // Due times are by the clock. A creation time is by the log, whose time never goes back.
   const verdict = judgeWait({ waitMs, waitedMs: board.nowMs - dueMs, ageMs: board.logMs - createdMs, linkAgeMs });
   if (verdict !== "expired") return { type: "link.noted" };
-  const message = `it waited for ${spokenDuration(waitMs)}: the site ${row.link} has no copy of it`;
+  const message = `it waited for ${spokenDuration(waitMs)}: the link of ${row.link} has made no copy of it`;
   endEarly(board, id, { state: "expired", message });
   return { type: "claim.void" };
 }

@@ -11,7 +11,7 @@ import { queueClientOf } from "../tasks.js";
 import { LinePace } from "./line-pace.js";
 import { LinkDirection } from "./link-direction.js";
 import { LinkEnd } from "./link-end.js";
-import { warnOfLocalHandlers } from "./local-handlers.js";
+import { reserveForLink } from "./local-handlers.js";
 
 type TaskType = string | DeclaredTask<never, unknown>;
 
@@ -37,13 +37,13 @@ export function linkQueues(local: Node, node: Node, options: LinkTasksOptions): 
   const { up, down, slots } = resolveOptions(options);
   if (linkedNodes.has(node))
     throw new WrongStateError(`${node.path} has a link already: give all types to one call of linkTasks`);
+  const unreserve = reserveForLink(queueClientOf(local).crew, new Set(up.keys()));
   linkedNodes.add(node);
   const closed = new AbortController();
   const own = new LinkEnd(queueClientOf(local), node.path);
   const remote = queueClientOf(node);
   const tree = new LinkEnd(remote, null, new LinePace(node, remote.board));
   const common = { core: coreOf(local) as NodeCore, link: node.path, slots, signal: closed.signal };
-  warnOfLocalHandlers(common, own.client.crew, up.keys());
   const directions = [
     new LinkDirection({ ...common, isUp: true, from: own, to: tree, types: up }),
     new LinkDirection({ ...common, isUp: false, from: tree, to: own, types: down }),
@@ -51,6 +51,7 @@ export function linkQueues(local: Node, node: Node, options: LinkTasksOptions): 
   const ended = Promise.all(directions.map((direction) => direction.run()));
   const close = async (): Promise<void> => {
     if (!closed.signal.aborted) linkedNodes.delete(node);
+    unreserve();
     closed.abort();
     await ended;
   };

@@ -23,6 +23,7 @@ export class WorkerGroup implements TaskWorker {
   readonly #first: WorkerOfNode;
 
   constructor(crew: Crew, wish: WorkerWish, handlers: Handlers) {
+    for (const check of crew.typeChecks) check(wish.types);
     this.id = wish.worker;
     this.#crew = crew;
     this.#workers = splitBySlots(wish, handlers).map((each) => new WorkerOfNode(crew, each, handlers));

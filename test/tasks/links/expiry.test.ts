@@ -50,16 +50,45 @@ it("runs a task whose site returns in time", async () => {
   expect(await stateAfterHealing()).toBe("completed");
 });
 
-it("does not expire a task whose copy still waits at the site", async () => {
+it.for([true, false])("expires a task whose copy waits too long for a handler; in an outage: %s", async (isCut) => {
   const { office, site, network, run, pass, cut } = await startShop();
-  const { result } = await run(office.queue.create({ type: "refund", waitMs: 10_000, ...AT_SITE }));
+  await run(office.queue.create({ type: "refund", id: "r", waitMs: 10_000, ...AT_SITE }));
+  await pass(1_000);
+  if (isCut) cut();
+  await pass(40_000);
+  let paid = 0;
+  await run(site.queue.work({ refund: () => (paid += 1) }));
+  network.heal();
+  await pass(90_000);
+  expect([(await run(office.queue.explain("r"))).state, paid]).toEqual(["expired", 0]);
+  await run(office.queue.redrive("r"));
+  expect(await run(office.queue.result("r"))).toBe(1);
+});
+
+it.for([
+  [10_000, "expired", 0],
+  [300_000, "completed", 1],
+] as const)("a task that goes up in an outage with a waitMs of %i is %s", async ([waitMs, state, runs]) => {
+  const { office, site, network, run, pass, cut } = await startRefunds();
+  let booked = 0;
+  await run(office.queue.work({ sale: () => (booked += 1) }));
+  cut();
+  await run(site.queue.create({ type: "sale", id: "s", waitMs }));
+  await pass(40_000);
+  network.heal();
+  await pass(90_000);
+  expect([(await run(site.queue.explain("s"))).state, booked]).toEqual([state, runs]);
+});
+
+it("does not expire a task that went up and ran before an outage", async () => {
+  const { office, site, network, run, sleep, pass, cut } = await startRefunds();
+  await run(office.queue.work({ sale: () => sleep(5_000).then(() => "booked") }));
+  const { result } = await run(site.queue.create({ type: "sale", waitMs: 10_000 }));
   await pass(1_000);
   cut();
   await pass(40_000);
   network.heal();
-  await pass(90_000);
-  await run(site.queue.work({ refund: () => "paid" }));
-  expect(await run(result)).toBe("paid");
+  expect(await run(result)).toBe("booked");
 });
 
 it("does not expire a task that a wiped site may have run", async () => {

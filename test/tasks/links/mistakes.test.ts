@@ -5,15 +5,21 @@ import { AT_SITE, SITE, startShop } from "./kit.js";
 
 const WRONG_SITE = { needs: { site: "hq.s11" } };
 
-it("warns once of a site's own handler for a type in up, also if that is older than the link", async () => {
-  const { site, warnings, run } = await startShop();
+it("rejects a site's own handler for a type in up while the link is open", async () => {
+  const { site, run } = await startShop();
   await run(site.queue.work({ refund: () => {} }));
-  expect(warnings).toEqual([]);
-  await run(site.queue.work({ sale: () => {} }));
-  await run(site.queue.work({ sale: () => {} }));
-  expect(warnings).toEqual([expect.stringContaining("this site has a handler for sale")]);
+  await expect(run(site.queue.work({ sale: () => {} }))).rejects.toMatchObject({ option: "handlers", value: "sale" });
   await run(site.relink());
-  expect(warnings).toHaveLength(2);
+});
+
+it("rejects a link whose up has a type that the site handles", async () => {
+  const up: string[] = [];
+  const { site, run } = await startShop({ linked: { up, down: ["refund"] } });
+  const worker = await run(site.queue.work({ sale: () => {} }));
+  up.push("sale");
+  await expect(run(site.relink())).rejects.toMatchObject({ option: "up", value: "sale" });
+  await run(worker.close());
+  await run(site.relink());
 });
 
 it.for([

@@ -71,7 +71,7 @@ it("counts neither a link's crashes nor an outage against the original", async (
 
 it("keeps a copy without a handler waiting until there is one", async () => {
   const { office, site, run, pass } = await startShop();
-  const { result } = await run(site.queue.create({ type: "sale", waitMs: 5_000 }));
+  const { result } = await run(site.queue.create({ type: "sale" }));
   await pass(600_000);
   expect(await run(office.queue.list())).toMatchObject([{ type: "sale", state: "waiting" }]);
   const sale = task("sale", operation<void, object>());
