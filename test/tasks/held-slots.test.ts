@@ -135,7 +135,7 @@ it("is silent while a caller awaits a batch of very long tasks", async () => {
 });
 
 it.each<[string, number, Wait]>([
-  ["Promise.all", 500, ({ result }) => Promise.all([result]).then(([first]) => first)],
+  ["Promise.all", 500, ({ result }) => Promise.all([result, Promise.resolve()]).then(([first]) => first)],
   ["Promise.allSettled", 500, ({ result }) => Promise.allSettled([result]).then(() => "small")],
   ["Promise.race", 500, ({ result }) => Promise.race([result, forever()])],
   ["catch", 500, ({ result }) => result.catch(() => null)],

@@ -24,6 +24,7 @@ export function releaseFrame(frame: HandlerFrame): void {
 }
 
 function createFrame(name: string): HandlerFrame {
+  // oxlint-disable-next-line unicorn/consistent-function-scoping -- each copy gets a name of its own
   const awaitIt = async (promise: Promise<unknown>): Promise<unknown> => await promise;
   Object.defineProperty(awaitIt, "name", { value: name });
   return { name, around: (value) => (value instanceof Promise ? awaitIt(value) : value) };
