@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { memoryLog, type Node } from "../../src/index.js";
 import { hosting, type RunningTask, stores, tasks, type TasksOptions } from "../../src/services.js";
+import { type StepContext, workflows, workSteps } from "../../src/workflows.js";
 import { World } from "../tree/node/kit.js";
 
 const LEASE_MS = 3_000;
@@ -104,6 +105,21 @@ test.for(["shop", "a"] as const)(
     expect(await world.settle(result)).toBe("whole");
   },
 );
+
+test("a workflow step that returns on its signal after an outage is repeated", async () => {
+  const { world, shop, a, stall } = await setUp();
+  let runs = 0;
+  const load = ({ signal }: StepContext): unknown =>
+    (runs += 1) > 1 ? "whole" : new Promise((end) => signal.addEventListener("abort", () => end("half")));
+  await world.settle(workSteps(a, { load }, { capabilities: ["disk"] }));
+  const flows = workflows(shop);
+  const id = await world.settle(
+    flows.start({ name: "import", steps: [{ id: "load", type: "load", needs: ["disk"] }] }),
+  );
+  await world.until(() => runs === 1, "the first run");
+  await stall(a);
+  expect((await world.settle(flows.result(id))).steps["load"]?.result).toBe("whole");
+});
 
 test.for([true, false])("a handler that is cut short every time ends as dead; at the abort: %s", async (isAtOnce) => {
   const { a, starts, started, stall, explain, create } = await setUp();

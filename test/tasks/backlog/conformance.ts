@@ -107,6 +107,17 @@ export function queueConformance(start: StartQueue): void {
     for (const id of NUMBERS) await eventually(async () => expect((await pages.get(String(id)))?.value).toBe("done"));
   });
 
+  it("runs awaited tasks from the backlog in the slots of their waiters", async () => {
+    const app = await open({});
+    const albums = await createMany(app, { type: "album" });
+    const album = async ({ input }: RunningTask): Promise<unknown> =>
+      await (
+        await app.tasks.create({ type: "mail", input })
+      ).result;
+    await app.tasks.work({ album, mail: echo }, { slots: 3 });
+    expect(await resultsOf(albums)).toEqual(NUMBERS);
+  });
+
   it("finds a task by its id and by its idempotency key", async () => {
     const app = await open({});
     const first = await createMany(app, (index) => ({ type: "mail", id: `id\0${index}`, idempotencyKey: `k${index}` }));
