@@ -30,7 +30,7 @@ async function setUp(options: TasksOptions = {}) {
       new Promise<() => unknown>((end) => starts.push({ path: node.path, task, atMs: world.nowMs, end })).then(
         (outcome) => outcome(),
       );
-    return world.settle(tasks(node).work({ t }, { slots }));
+    return world.settle(tasks(node).work({ t }, { slots, finishOnStop: false }));
   };
   const started = async (count: number): Promise<Start> => {
     await world.until(() => starts.length >= count, `start ${count}`);
