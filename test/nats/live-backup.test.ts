@@ -1,6 +1,6 @@
 /** `backup --all` of an application on JetStream that is at work. */
 import { expect, it } from "vitest";
-import { assign, createMachine } from "xstate";
+import { assign, setup } from "xstate";
 import { actorKind, sendToActor, startApp } from "../../src/app.js";
 import { realClock } from "../../src/base/time/real-clock.js";
 import { elect } from "../../src/index.js";
@@ -16,13 +16,15 @@ import { ask, connect, get, leads, set } from "./jet-stream-kit.js";
 const IDS = Array.from({ length: 12 }, (_, place) => `a-${place}`);
 const account = actorKind(
   "account",
-  createMachine({
+  setup({
+    types: {} as { context: { coins: number }; events: { type: "give"; to: string } | { type: "get" } },
+  }).createMachine({
     context: { coins: 0 },
     on: {
       give: {
         actions: [
           assign({ coins: ({ context }) => context.coins - 1 }),
-          sendToActor("account", ({ event }) => String(event["to"]), { type: "get" }),
+          sendToActor("account", ({ event }) => event.to, { type: "get" }),
         ],
       },
       get: { actions: assign({ coins: ({ context }) => context.coins + 1 }) },

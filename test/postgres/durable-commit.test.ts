@@ -46,6 +46,7 @@ it.each([
   ["insert into t values (1)", []],
   ["insert into t select 2 where ') returning' <> '' returning n", [{ n: 2 }]],
   ['select "public".silent() as json', []],
+  ['select json from "public".silent() as json', []],
   ["with a as (insert into t values (3) returning n) select n from a where n = 0", []],
   ["\n with a as (insert into t values (4), (5) returning n) select n from a order by n desc", [{ n: 5 }, { n: 4 }]],
   ["with a (n) as (select 6) insert into t select n from a -- it's last", []],

@@ -15,10 +15,13 @@ const SETTING = `(select ${COMMIT_SYNCHRONOUSLY})`;
 
 /** A command that changes rows, or a call of a function in the quoted schema. */
 const MAY_WRITE = /"\.\w+\(|\b(?:insert|update|delete)\b/;
+/** Most writes have this form, which needs no subquery and is therefore cheaper to plan. */
+const FUNCTION_CALL = /^select "\w+"\.\w+\([$\d, ]*\) as json$/;
 const TOKENS = /'[^']*'|"[^"]*"|--.*|[()]|\b(?:select|insert|update|delete|returning)\b/g;
 
 /** Returns a statement with the same effect and rows, whose commit is synchronous. Keywords must be in lowercase. */
 export function withDurableCommit(statement: string): string {
+  if (FUNCTION_CALL.test(statement)) return `${statement} where ${COMMIT_SYNCHRONOUSLY} is not null`;
   if (!MAY_WRITE.test(statement)) return statement;
   if (statement.startsWith("select")) return selectFrom(`(${statement}\n)`);
   const keywords = outerKeywords(statement);
