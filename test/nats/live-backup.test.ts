@@ -14,11 +14,10 @@ import { startNatsServer } from "../support/nats-server.js";
 import { ask, connect, get, leads, set } from "./jet-stream-kit.js";
 
 const IDS = Array.from({ length: 12 }, (_, place) => `a-${place}`);
+const TYPES: { context?: { coins: number }; events?: { type: "give"; to: string } | { type: "get" } } = {};
 const account = actorKind(
   "account",
-  setup({
-    types: {} as { context: { coins: number }; events: { type: "give"; to: string } | { type: "get" } },
-  }).createMachine({
+  setup({ types: TYPES }).createMachine({
     context: { coins: 0 },
     on: {
       give: {
