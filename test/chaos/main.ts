@@ -26,7 +26,7 @@ const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --depl
   --hosts       with --app: drops packets between network namespaces, on postgres, nats or jetstream (default: the seed chooses)
   --faults A,B  with --app: only these kinds of fault, each at least once
   --seeds N     with --app: so many seeds in a row, counting up from --seed
-  --storage S   with --app: postgres or folder (default: the seed chooses)
+  --storage S   with --app: postgres, folder or jetstream (default: the seed chooses one of the first two)
   --library DIR with --app: the replicas use the built package in this folder, such as another checkout
   --judge DIR   with --app: judges the journals of an earlier run again, and runs nothing
   --minutes N   how long there are faults (default 5)

@@ -7,9 +7,10 @@ import { assign, createMachine, enqueueActions, fromCallback, fromPromise, setup
 import type { ProcessJournal } from "../process-journal.js";
 import { surveyHandler } from "./checkpoint-load.js";
 import { Executions } from "./executions.js";
+import { importHandler } from "./import-load.js";
 import { type AppPlan, measuresWaits, type Release } from "./plan.js";
 import { checkout, dispatch, hold, payment, type Purchase, release, shipping, type WorkInput } from "./purchase.js";
-import { type AppEvent, RECEIPT_SLOTS, receiptOf, STEPS } from "./records.js";
+import { type AppEvent, APPROVAL_MS, RECEIPT_SLOTS, receiptOf, STEPS } from "./records.js";
 import { declareSingleton } from "./singleton.js";
 
 export const ACTORS = Array.from({ length: 6 }, (_, place) => `a${place}`);
@@ -96,6 +97,8 @@ export const lookup = actorKind(
 );
 export const ping = { name: "ping", steps: sequential("pong") };
 
+const approval = { name: "approval", steps: [{ id: "review", signal: "approved", timeoutMs: APPROVAL_MS }] };
+
 export const order = {
   name: "order",
   steps: sequential(...STEPS),
@@ -125,7 +128,7 @@ export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Parti
       ...(plan.isCloud === true ? [subscriber, lookup] : []),
     ],
     tasks: handlersOf(host, executions),
-    workflows: { definitions: [order, shipping, checkout, ping], executors: executorsOf(host, executions) },
+    workflows: { definitions: [order, shipping, checkout, ping, approval], executors: executorsOf(host, executions) },
     schedules: { [TICK]: { everyMs, task: { type: TICK } } },
     parts: {
       services: { tasks: { ...plan.tasks, valueBytesMax } },
@@ -143,6 +146,7 @@ function handlersOf(host: Host, executions: Executions): NonNullable<AppOptions[
   return {
     ...Object.fromEntries([...TASK_TYPES, TICK].map((type) => [type, handle])),
     ...surveyHandler(host.journal),
+    ...importHandler(),
     ...receipt.handler(handle, { slots: RECEIPT_SLOTS }),
     ...(measuresWaits(host.plan) && echo.handler(({ input }) => input, { slots: ECHO_SLOTS })),
     ...payment.handler(async (running) => {

@@ -10,7 +10,7 @@ import { upgradeBesideTransaction } from "./upgrade.js";
 export interface Target {
   readonly plan: AppPlan;
   readonly fleet: Fleet;
-  /** Null on JetStream, of which the run takes no backup. */
+  /** Null on a cluster with JetStream, of which the run takes no backup. */
   readonly storage: Storage | null;
   readonly journal: ProcessJournal<AppEvent>;
   readonly random: Random;

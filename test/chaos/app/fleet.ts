@@ -15,6 +15,8 @@ import type { Answer, Command, ReplicaSettings } from "./replica.js";
 export interface FleetOptions extends Pick<ReplicaSettings, "plan" | "folder"> {
   /** Returns the option `storage` of a replica. */
   readonly addressFor: (replica: string) => string;
+  /** Returns the option `nats` of a replica. */
+  readonly natsUrl: () => string | undefined;
   /** Folder of the compiled programs. */
   readonly programs: string;
   readonly network: Network | null;
@@ -171,7 +173,7 @@ export class Fleet implements Disposable {
   #spawn(role: Role, release: Release | null, host: string, pooler: string | undefined): Replica {
     const { programs, plan, addressFor, folder, random, journal, network } = this.#options;
     const id = `r${++this.#count}`;
-    const nats = network?.cluster?.urls.join(",");
+    const nats = this.#options.natsUrl();
     const direct = addressFor(id);
     const address = pooler === undefined ? { storage: direct } : { storage: pooler, listenUrl: direct };
     const settings: ReplicaSettings = { id, plan, release, seed: between(random, 1, 1e9), ...address, nats, folder };

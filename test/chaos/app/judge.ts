@@ -21,6 +21,7 @@ import { nothingLost } from "./rules/nothing-lost.js";
 import { repeatedForAReason } from "./rules/repeated-for-a-reason.js";
 import { rooms } from "./rules/rooms.js";
 import { singleton } from "./rules/singleton.js";
+import { checkApprovals } from "./rules/whole-work.js";
 import { type ServiceFigures, serviceFiguresOf } from "./service-figures.js";
 
 /** In the order of the promises' numbers. */
@@ -96,7 +97,12 @@ function summarize(findings: readonly Finding[]): Omit<Verdict, "promise" | "tit
 export function unfinishedIn(records: readonly AppRecord[]): number {
   const count = (some: readonly AppRecord[]): number => {
     const history = new History(some);
-    const findings = [...nothingLost(history), ...nobodyWaitsForNothing(history), ...checkpoints(history)];
+    const findings = [
+      ...nothingLost(history),
+      ...nobodyWaitsForNothing(history),
+      ...checkpoints(history),
+      ...checkApprovals(history),
+    ];
     return findings.filter((finding) => finding.verdict === "broken" && finding.isUnfinished).length;
   };
   const restoring = records.findIndex(({ type }) => type === "restoring");

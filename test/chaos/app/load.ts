@@ -12,6 +12,9 @@ const DUPLICATES = 0.1;
 const HOLD_MAX_MS = 1_000;
 const LOOK_MS = 100;
 const BEAT_MS = 400;
+const BURST_MS = 3_000;
+/** Each event costs a receipt, so the burst must stay small. */
+const BURST_PAUSE_MS = 15;
 
 export function startLoad(caller: Caller): void {
   void caller.every(PAUSES_MS.event, () => sendOrPost(caller, pick(caller.random, ACTORS)));
@@ -22,6 +25,12 @@ export function startLoad(caller: Caller): void {
 /** Resolves when every account and the root have answered a new call. */
 export async function probe(caller: Caller): Promise<void> {
   await Promise.all([...ACTORS.map((actor) => send(caller, actor)), hold(caller, 0)].map((call) => caller.track(call)));
+}
+
+/** Keeps messages between actors in flight for a few seconds, so that a backup meets some. */
+export async function sendBurst(caller: Caller): Promise<void> {
+  for (const untilMs = sharedNowMs() + BURST_MS; sharedNowMs() < untilMs; await sleep(BURST_PAUSE_MS))
+    await send(caller, pick(caller.random, ACTORS));
 }
 
 /** Records, for as long as the process lives, that it runs and that its writes succeed. */

@@ -1,7 +1,7 @@
 /** What a seed chooses for one chaos run of an application: the storage, the replicas and the bounds. */
 import type { Pace } from "../plan.js";
 
-export const STORAGES = ["postgres", "folder"] as const;
+export const STORAGES = ["postgres", "folder", "jetstream"] as const;
 export type StorageKind = (typeof STORAGES)[number];
 
 /** The servers of a run with `--hosts`: PostgreSQL alone, PostgreSQL with a NATS cluster, or a cluster with JetStream. */
@@ -13,7 +13,7 @@ export type Role = "worker" | "web";
 
 export interface AppPlan {
   readonly seed: number;
-  readonly storage: StorageKind | "jetstream";
+  readonly storage: StorageKind;
   /** Present if each replica and server has a host of its own. */
   readonly hosts?: SetUp;
   /** Whether the faults are those of a managed database and small pods. */
@@ -74,7 +74,7 @@ export function shuffled<Item>(random: Random, items: readonly Item[]): Item[] {
 export interface PlanOptions {
   readonly seed: number;
   readonly pace: Pace;
-  /** Null lets the seed choose. */
+  /** Null lets the seed choose between PostgreSQL and a folder. */
   readonly storage: StorageKind | null;
   /** Runs on test hosts. With "any", consecutive seeds take the set-ups in turn. */
   readonly hosts?: SetUp | "any" | undefined;

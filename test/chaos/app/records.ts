@@ -24,6 +24,11 @@ export type Service = (typeof SERVICES)[number];
 /** The slots that each worker has for the tasks that accounts enqueue. */
 export const RECEIPT_SLOTS = 2;
 
+/** How many rows a whole import has. */
+export const IMPORT_ROWS = 10;
+/** How long a run waits for its approval. */
+export const APPROVAL_MS = 3_000;
+
 /** Returns the `work` of the task that an account enqueues for an event. */
 export function receiptOf(event: string): string {
   return `receipt of ${event}`;
@@ -195,6 +200,13 @@ type SurveyEvent =
   | (SurveyAttempt & { readonly type: "checkpointRan"; readonly name: string })
   | (SurveyAttempt & { readonly type: "checkpointResolved"; readonly name: string; readonly value: string });
 
+type WholeWorkEvent =
+  | { readonly type: "importCreating"; readonly id: string }
+  /** The result of an import, as its creator received it. */
+  | { readonly type: "imported"; readonly id: string; readonly rows: number }
+  /** The signal of a run that was started after `calledMs` is committed. */
+  | { readonly type: "approved"; readonly id: string; readonly calledMs: number };
+
 type SingletonEvent =
   | { readonly type: "singletonDeclared" }
   /** A program of this replica has run from the replica's kill at `sinceMs` until now. */
@@ -232,6 +244,7 @@ export type AppEvent =
   | LiveEvent
   | RoomEvent
   | SurveyEvent
+  | WholeWorkEvent
   | SingletonEvent
   | NetworkEvent
   | CloudEvent;
@@ -273,6 +286,9 @@ export interface Stored {
   readonly backlog: { readonly counted: number; readonly rows: number };
   /** Where the view `tasks` disagrees with the API. Absent without PostgreSQL. */
   readonly viewDifferences?: readonly string[];
+  readonly imports?: Stored["tasks"];
+  /** The runs whose signal was committed. */
+  readonly approvals?: Stored["runs"];
   /** Absent if no survey was created. */
   readonly surveys?: { readonly tasks: Stored["tasks"]; readonly withCheckpoints: readonly string[] };
 }

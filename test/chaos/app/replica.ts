@@ -9,7 +9,8 @@ import { startCheckpointLoad, wakeRemaining } from "./checkpoint-load.js";
 import { startCloudLoad, untilAllServe } from "./cloud-load.js";
 import { startHungLoad } from "./hung-load.js";
 import { startLiveLoad } from "./live-load.js";
-import { beat, probe, startLoad } from "./load.js";
+import { startImportLoad } from "./import-load.js";
+import { beat, probe, sendBurst, startLoad } from "./load.js";
 import { lookAtSettings, operate } from "./operator.js";
 import type { AppPlan, Release } from "./plan.js";
 import { Pod } from "./pod.js";
@@ -91,12 +92,14 @@ const COMMANDS = {
     startPurchaseLoad(caller);
     startLiveLoad(caller, id);
     startCheckpointLoad(caller);
+    startImportLoad(caller);
     startRoomLoad(caller, id);
     if (plan.hosts !== undefined) startServiceLoad(caller, id);
     if (plan.isCloud === true) startCloudLoad(caller, id);
     void caller.every(LOOK_MS, () => lookAtSettings(caller));
   },
   payDuringCut: () => payDuringCut(caller),
+  sendBurst: () => caller.track(sendBurst(caller)),
   stopLoad: () => caller.stop(),
   probe: async () => {
     await probe(caller);

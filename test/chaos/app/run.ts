@@ -4,6 +4,8 @@
  *
  * Every wait has a limit, so a run always ends with a verdict. A wait that reaches its limit is recorded as a stall.
  */
+import { fork } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,7 +25,7 @@ import { networkFaultsOf } from "./network-faults.js";
 import { Network } from "./network.js";
 import { between, measuresWaits, pick, planOf, type PlanOptions, shuffled } from "./plan.js";
 import { type Action, type AppEvent, recordsOf, type Stored } from "./records.js";
-import { Database, Folder } from "./storage.js";
+import { Database, Folder, JetStream } from "./storage.js";
 
 export interface AppChaosOptions extends PlanOptions {
   /** Folder of the compiled programs. */
@@ -33,7 +35,7 @@ export interface AppChaosOptions extends PlanOptions {
   readonly tell: (line: string) => void;
 }
 
-interface World extends Target, Pick<AppChaosOptions, "forMs" | "tell"> {
+interface World extends Target, Pick<AppChaosOptions, "programs" | "forMs" | "tell"> {
   readonly folder: string;
   readonly faults: Faults;
   /** So many faults come even if that takes longer than `forMs`. */
@@ -67,7 +69,7 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
   await using storage = await {
     postgres: () => Database.start(folder, network, plan),
     folder: () => new Folder(programs, folder, random),
-    jetstream: () => null,
+    jetstream: () => (network === null ? JetStream.start(programs, folder) : null),
   }[plan.storage]();
   using fleet = new Fleet({
     programs,
@@ -76,6 +78,7 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
       storage instanceof Database && !measuresWaits(plan)
         ? storage.addressFor(replica)
         : (storage?.address ?? "jetstream"),
+    natsUrl: () => (storage instanceof JetStream ? storage.url : network?.cluster?.urls.join(",")),
     network,
     folder,
     random,
@@ -84,7 +87,15 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
   const target = { plan, fleet, storage, random, journal };
   const faults = chosen(possibleFaults(target, network, forMs), options.faults);
   const needsAll = options.faults !== undefined || (measuresWaits(plan) && forMs >= EVERY_FAULT_MS);
-  const world = { ...target, forMs, tell, folder, faults, faultsMin: needsAll ? Object.keys(faults).length : 1 };
+  const world = {
+    ...target,
+    programs,
+    forMs,
+    tell,
+    folder,
+    faults,
+    faultsMin: needsAll ? Object.keys(faults).length : 1,
+  };
   try {
     await work(world);
     await settle(world);
@@ -119,9 +130,10 @@ async function work(world: World): Promise<void> {
   if (measuresWaits(world.plan)) await fleet.askAll("probe");
   const over = new AbortController();
   const operating = operate(world, over.signal);
+  const approving = runApprover(world, over.signal);
   await injectFaults(world).finally(() => over.abort());
   tell("the faults have ended");
-  await restartIfStalled(world, () => Promise.all([operating, fleet.stopLoad()]));
+  await restartIfStalled(world, () => Promise.all([operating, approving, fleet.stopLoad()]));
 }
 
 async function injectFaults(world: World): Promise<void> {
@@ -176,8 +188,19 @@ async function operate({ plan, fleet }: World, signal: AbortSignal): Promise<voi
   }
 }
 
-async function backUp({ storage, journal }: World): Promise<void> {
+/** Only where no waits are measured, because those runs have more processes than the machine has time for. */
+async function runApprover({ plan, programs, storage, folder }: World, signal: AbortSignal): Promise<void> {
+  if (!(storage instanceof Database) || measuresWaits(plan)) return;
+  const program = join(programs, "test/chaos/app/approver.js");
+  const child = fork(program, [storage.address, folder], { execArgv: [] });
+  signal.addEventListener("abort", () => child.kill("SIGKILL"));
+  await once(child, "exit");
+}
+
+async function backUp({ storage, journal, fleet }: World): Promise<void> {
   if (storage === null) return;
+  // Its backup reads several streams, and so must cope with messages that move between them.
+  if (storage instanceof JetStream) fleet.askAny("sendBurst").catch(() => {});
   journal.write({ type: "backingUp", how: storage.backupMethod });
   await storage.backUp();
   journal.write({ type: "backedUp", how: storage.backupMethod });

@@ -16,6 +16,8 @@ it("keeps the application's promises under faults and an operator", async () => 
   expect(violations.length, `${toText(judgement)}\nThe journals are in ${folder}`).toBe(0);
   expect(judgement.faults).not.toEqual([]);
   expect(verdicts[0]?.exercised["an accepted task"]).toBeGreaterThan(0);
+  expect(verdicts[0]?.exercised["a completed import"]).toBeGreaterThan(0);
+  expect(verdicts[5]?.exercised["a signal before its deadline"]).toBeGreaterThan(0);
   expect(verdicts[9]?.exercised["an event to a live actor"]).toBeGreaterThan(0);
   expect(verdicts[11]?.exercised["a token of the singleton"]).toBeGreaterThan(0);
   expect(verdicts[12]?.exercised["a broadcast to a member"]).toBeGreaterThan(0);

@@ -4,6 +4,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { type NatsServer, startNatsServer } from "../../support/nats-server.js";
 import { type PgBouncer, startPgBouncer } from "../../support/pgbouncer.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
 import { MovableAddress, queryOnce, startReplica } from "../../support/postgres-replica.js";
@@ -200,5 +201,47 @@ export class Folder implements Storage {
 
   async #run(...args: string[]): Promise<void> {
     await run(process.execPath, [this.#command, ...args, "--dir", this.#data]);
+  }
+}
+
+/** One server. A restore loads the backup into a new one. */
+export class JetStream implements Storage {
+  readonly address = "jetstream";
+  readonly backupMethod = "all";
+  readonly #command: string;
+  readonly #saved: string;
+  #server: NatsServer;
+
+  static async start(programs: string, folder: string): Promise<JetStream> {
+    return new JetStream(programs, folder, await startNatsServer({ jetstream: true }));
+  }
+
+  private constructor(programs: string, folder: string, server: NatsServer) {
+    this.#command = join(programs, "dist/src/cli/main.js");
+    this.#saved = join(folder, "saved");
+    this.#server = server;
+  }
+
+  get url(): string {
+    return this.#server.url;
+  }
+
+  backUp(): Promise<void> {
+    return this.#run("backup", this.#saved, "--all");
+  }
+
+  async restore(): Promise<void> {
+    await this.#server.stop();
+    this.#server = await startNatsServer({ jetstream: true });
+    await this.#run("restore", this.#saved);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#server.stop();
+    await rm(this.#saved, { recursive: true, force: true });
+  }
+
+  async #run(...args: string[]): Promise<void> {
+    await run(process.execPath, [this.#command, ...args, "--tree", "shop", "--servers", this.url]);
   }
 }

@@ -46,6 +46,14 @@ export async function readStored(caller: Caller, records: readonly AppRecord[]):
     ...(view !== null && { viewDifferences: await lastingDifferences({ view, tasks }, readLater) }),
     runs: await readEach(idsOf(records, "submitted", "run"), (id) => readRun(caller, id)),
     effects: await query<Effect>("select run, step, execution from effects"),
+    imports: await readEach(
+      recordsOf(records, "importCreating").map(({ id }) => id),
+      (id) => readTask(caller, id),
+    ),
+    approvals: await readEach(
+      recordsOf(records, "approved").map(({ id }) => id),
+      (id) => readRun(caller, id),
+    ),
     ...(await readSurveys(caller, records)),
   };
 }

@@ -1,7 +1,8 @@
-/** Promise 6: an actor applies its timers, results and posts in the order of their times, however late it runs. */
+/** Promise 6: an actor applies its timers, results and posts in the order of their times, however late it runs. So does a run. */
 import { broken, type Finding, held, undecided } from "../finding.js";
 import { type History, indexBy } from "../history.js";
 import type { AppRecord, RecordOf } from "../records.js";
+import { checkApprovals } from "./whole-work.js";
 
 /** Covers the rounding of times, and the difference between the clocks, in milliseconds. */
 const CLOCK_ERROR_MS = 50;
@@ -13,6 +14,7 @@ interface Arrival {
 }
 
 export function* inTimeCounts(history: History): Iterable<Finding> {
+  yield* checkApprovals(history);
   const settled = indexBy(history.of("settled"), ({ work }) => work);
   const begun = indexBy(history.of("begun"), ({ id }) => id);
   const committed = indexBy(history.of("committed"), ({ id }) => id);

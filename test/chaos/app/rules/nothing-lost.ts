@@ -4,6 +4,7 @@ import { broken, type Finding, held, unfinished } from "../finding.js";
 import type { History, Restore, Task } from "../history.js";
 import { idsOf, recordsOf, type Stored, WORK } from "../records.js";
 import { checkReceipts } from "./receipts.js";
+import { checkBooks, checkImports } from "./whole-work.js";
 
 const UNFINISHED = new Set(["delayed", "limited", "waiting", "running"]);
 
@@ -17,6 +18,7 @@ export function* nothingLost(history: History): Iterable<Finding> {
   yield* WORK.flatMap((work) => idsOf(records, "acknowledged", work)).map(() => held("events, runs and the lock"));
   yield* checkTasks(history, stored);
   yield* checkReceipts(history, stored.events);
+  yield* checkImports(history);
   yield* checkBacklog(stored);
   yield* checkView(stored);
   if (restore !== null) yield* checkRestore(history, restore);
@@ -77,6 +79,7 @@ function* checkView({ viewDifferences }: Stored): Iterable<Finding> {
 function* checkRestore(history: History, { backup, records, stored }: Restore): Iterable<Finding> {
   const situation = "work that was accepted before a backup";
   if (stored === undefined) return;
+  yield* checkBooks(stored);
   const before = history.records.filter(({ atMs }) => atMs < backup[0]);
   const lost = [
     ...missing(idsOf(before, "acknowledged", "event"), stored.events),
