@@ -55,7 +55,8 @@ function* checkRepetitions(history: History, executions: readonly Execution[], t
       yield broken(situation, `${start.work} ran again without a failure or a fault`, evidence);
     else if (hasNewestToken(executions, next) && hasReachedRoot(history, previous, next))
       yield broken(situation, `${start.work} ran again, although its result had reached the root`, evidence);
-    else if (start.process !== next.start.process) yield held(situation);
+    // Every handler here reads its signal, so what it returns after an abort may be partial.
+    else if (start.process !== next.start.process || abort !== undefined) yield held(situation);
     // Two copies at once are reported above, and another worker may have been given the task without starting it.
     else if (span[1] > next.span[0] || history.workersIn(between).length > 1) yield undecided(situation);
     else yield broken(situation, `the result of ${start.work} was dropped, with no other worker`, evidence);
