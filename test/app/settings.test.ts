@@ -291,7 +291,7 @@ it("names each disagreement and the value that applies, in the log and for docto
 describe("a schedule that no running replica lists", () => {
   function ticking() {
     const ticks: string[] = [];
-    const tasks = double.handler(({ id, input }) => (ticks.push(id), input));
+    const tasks = double.handler(({ id }) => ticks.push(id));
     const listing = (name: string): Options => ({
       schedules: { [name]: { everyMs: 60_000, task: double, input: 1, missed: "all" } },
     });
