@@ -293,7 +293,7 @@ describe("a schedule that no running replica lists", () => {
     const ticks: string[] = [];
     const tasks = double.handler(({ id }) => ticks.push(id));
     const listing = (name: string): Options => ({
-      schedules: { [name]: { everyMs: 60_000, task: double, input: 1, missed: "all" } },
+      schedules: { [name]: { everyMs: 60_000, task: { type: double.name, input: 1 }, missed: "all" } },
     });
     return { tasks, listing, count: (name: string) => ticks.filter((id) => id.startsWith(`${name}@`)).length };
   }
