@@ -44,8 +44,6 @@ export function encodeRecord<Stored extends object>(record: Stored): Stored {
   return encode(record, BUFFER_SUFFIX);
 }
 
-export const encodeResults = encodeRecord;
-
 /** As `encodeRecord`, with plain base64 for a `Buffer` too: for other languages, and for digests that are stored. */
 export function encodeWithPlainBytes<Stored extends object>(record: Stored): Stored {
   return encode(record, "");

@@ -43,8 +43,6 @@ export function copyValue<Value>(field: string, value: Value): Value {
   return copyJson(field, value, copyTyped);
 }
 
-export const copyKeepingBuffers = copyTyped;
-
 /** The `Substitute` that keeps dates, bytes and bigints. */
 export function copyTyped(value: unknown, path: Path): unknown {
   if (Buffer.isBuffer(value)) return asBuffer(new Uint8Array(value));
