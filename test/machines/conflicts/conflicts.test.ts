@@ -22,7 +22,7 @@ describe("the seed's strategies", () => {
   });
 
   it("last_writer_wins: a write is later than all that its writer has seen, also if its clock is behind", () => {
-    const group = new Group("abc");
+    const group = new Group("abc", { "": { type: "last_writer_wins" } });
     group.nowMs = 9_000;
     group.put("a", "x", "first");
     group.tell("a", "b");
@@ -35,7 +35,7 @@ describe("the seed's strategies", () => {
   });
 
   it("last_writer_wins: of two writes at the same time all replicas have the same", () => {
-    const group = new Group("ab");
+    const group = new Group("ab", { "": { type: "last_writer_wins" } });
     group.tickMs = 1_000;
     for (const name of "ab") group.put(name, "x", name);
     group.exchange();
@@ -97,17 +97,17 @@ describe("the seed's strategies", () => {
 });
 
 describe("strategies", () => {
-  it("belong to the longest beginning of a key that fits", () => {
+  it("belong to the longest beginning of a key that fits, and other keys keep all values", () => {
     const group = new Group("ab", {
       "set/": { type: "merge_function", merge: mergers.union },
-      "set/strict/": { type: "reject" },
+      "set/last/": { type: "last_writer_wins" },
     });
-    for (const name of "ab") for (const key of ["set/1", "set/strict/1", "other"]) group.put(name, key, [name]);
+    for (const name of "ab") for (const key of ["set/1", "set/last/1", "other"]) group.put(name, key, [name]);
     group.exchange();
-    expect(["set/1", "set/strict/1", "other"].map((key) => group.read("a", key))).toEqual([
+    expect(["set/1", "set/last/1", "other"].map((key) => group.read("a", key))).toEqual([
       ["a", "b"],
-      [["a"], ["b"]],
       ["b"],
+      [["a"], ["b"]],
     ]);
   });
 

@@ -1,6 +1,9 @@
 /** Trouble with schedules and with the task queue shows in the root's log, in metrics and in `doctor`. */
 import { expect, test } from "vitest";
 import { memoryLog } from "../../../src/index.js";
+import { clientOf } from "../../../src/coordination/client/client.js";
+import { toSpec } from "../../../src/schedules/schedule-options.js";
+import { propose } from "../../../src/schedules/schedules-host.js";
 import { prometheusMetrics } from "../../../src/prometheus.js";
 import { hosting, type HostingOptions, schedules, tasks } from "../../../src/services.js";
 import { workflows } from "../../../src/workflows.js";
@@ -102,7 +105,12 @@ test("a workflow schedule that no process can start is reported until it is paus
 
 test("doctor names a stored schedule that is easily misread", async () => {
   const { world, shop, doctor } = await watchedRoot();
-  await world.settle(schedules(shop).declare("noon", { cron: "0 12 * * ? *", task }));
+  const spec = await toSpec(
+    "noon",
+    { cron: "0 12 * * ? *", task },
+    { nowMs: 0, workflows: undefined, group: "default" },
+  );
+  await world.settle(propose(clientOf(shop), { type: "schedule.declare", name: "noon", spec, isPaused: false }));
   expect(await doctor()).toEqual([expect.stringMatching(/^warn .* noon: .*AWS/)]);
 });
 
