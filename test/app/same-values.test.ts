@@ -84,8 +84,8 @@ function start(shop: AppOptions): Promise<App> {
 
 /** Each returns the promise of one way into storage. */
 const WRITES: Record<string, (app: App, id: string, item: unknown) => Promise<unknown>> = {
-  input: (app, id, item) => app.actors.of(shelf).create(id, { item } as never),
-  event: (app, id, item) => app.actors.of(shelf).send(id, { type: "put", item } as never),
+  input: (app, id, item) => app.actors.of(shelf).create(id, { item }),
+  event: (app, id, item) => app.actors.of(shelf).send(id, { type: "put", item }),
   task: async (app, id, item) => (await app.tasks.create(echo, { item }, { id })).result,
   run: (app, id, item) => app.workflows.start(steps, { id, variables: { item } }),
   signal: (app, id, item) => app.workflows.signal(id, "go", { item }),
@@ -93,12 +93,12 @@ const WRITES: Record<string, (app: App, id: string, item: unknown) => Promise<un
 };
 
 async function read(app: App, id: string) {
-  const { context } = await app.actors.of(shelf).send(id, { type: "look" } as never);
+  const { context } = await app.actors.of(shelf).send(id, { type: "look" });
   const { input, sent, seen } = context as { input: unknown; sent: unknown; seen: string[] };
   const { output } = await app.workflows.result(id);
   const [ofRun, ofStep, ofSignal] = output["last"] as [unknown, unknown, { item: unknown }];
-  const [ofTask, ofCheckpoint] = (await app.tasks.result(id)) as unknown[];
-  const ofStore = ((await app.store.get(id))?.value as { item: unknown }).item;
+  const [ofTask, ofCheckpoint] = await app.tasks.result<unknown[]>(id);
+  const ofStore = ((await app.store.get(id))?.value as { item: unknown } | undefined)?.item;
   const values = { input, sent, ofRun, ofStep, ofSignal: ofSignal.item, ofTask, ofCheckpoint, ofStore };
   const entries = Object.entries(values).map(([way, value]) => [way, described(value)]);
   return { ...Object.fromEntries(entries), inputInContext: seen[0], eventInContext: seen[1] } as Record<string, string>;

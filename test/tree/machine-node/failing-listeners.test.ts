@@ -67,9 +67,7 @@ async function started(kind: keyof typeof KINDS, listen: (self: AnyActorRef) => 
 
 describe.each(["supervised", "live", "durable"] as const)("a %s machine", (kind) => {
   it("logs the values of a record that a listener rejects with", async () => {
-    const { send, texts } = await started(kind, (self) =>
-      self.on("rang", () => Promise.reject({ status: 429 } as unknown)),
-    );
+    const { send, texts } = await started(kind, (self) => self.on("rang", () => Promise.reject({ status: 429 })));
     await send("ring");
     expect(texts).toContainEqual(expect.stringContaining('{"status":429}'));
   });
