@@ -4,6 +4,8 @@
  *
  * Each machine's context is searched by itself.
  */
+import { isDeepStrictEqual } from "node:util";
+import { propertyOf } from "../../base/mishaps.js";
 import { isPlainPrototype } from "../../base/realms.js";
 
 type Path = readonly string[];
@@ -30,10 +32,14 @@ export function findSharedObjects(root: Stored): SharedObjects {
   return found;
 }
 
-/** Changes the snapshot in place. */
-export function restoreSharedObjects(root: object, shared: SharedObjects): void {
-  const at = (path: Path): Fields => path.reduce((holder, key) => holder[key] as Fields, root as Fields);
-  for (const [repeat, first] of shared) at(repeat.slice(0, -1))[repeat.at(-1) as string] = at(first);
+/** Changes the snapshot in place. A pair stays apart if a migration has removed one of the two, or made them differ. */
+export function restoreSharedObjects(root: object, shared: SharedObjects, { isMigrated = false } = {}): void {
+  const at = (path: Path): unknown => path.reduce<unknown>((holder, key) => propertyOf(holder, key), root);
+  for (const [repeat, first] of shared) {
+    const original = at(first);
+    if (isMigrated && !(isObject(original) && isDeepStrictEqual(original, at(repeat)))) continue;
+    Reflect.set(at(repeat.slice(0, -1)) as object, repeat.at(-1) as string, original);
+  }
 }
 
 function searchMachine({ context, children }: Stored, holder: Place | null, found: [Path, Path][]): void {

@@ -29,6 +29,8 @@ export interface DecodedSnapshot {
   readonly serial: number;
   /** Whether `root` contains markers. */
   readonly isMarked: boolean;
+  /** For a migration: the objects that are still to be joined. */
+  readonly shared?: SharedObjects;
 }
 
 /** A reference to an actor of the same tree. */
@@ -112,8 +114,10 @@ function withAnnotations(bytes: Uint8Array, root: object, bytesMax: number): Uin
   const shared = findSharedObjects(root);
   if (!hasOmitted && shared.length === 0) return bytes;
   const fields = hasOmitted ? findUndefinedFields(root).filter(([{ length }]) => length > 0) : [];
-  const whole = shared.length === 0 ? null : append(bytes, [fields, null, shared], bytesMax);
-  return whole ?? (fields.length === 0 ? null : append(bytes, [fields], Infinity)) ?? bytes;
+  const withShared = shared.length === 0 ? null : append(bytes, [fields, null, shared], bytesMax);
+  if (withShared !== null) return withShared;
+  if (fields.length === 0) return bytes;
+  return append(bytes, [fields], Infinity) ?? bytes;
 }
 
 /** Returns a `Layout` of three elements with further ones, or null if they do not fit. */
@@ -162,18 +166,20 @@ export function encodeContext(context: unknown, surround: Surround, bytesMax: nu
 
 /**
  * Returns a new copy each time. A caller gets what a call would deliver: no shared objects, and no fields that are `undefined`.
+ * A migration gets no shared objects either, because one that changes both references in place would convert twice.
  *
  * @throws if the bytes are damaged
  */
-export function decodeSnapshot(bytes: Uint8Array, reader: "machine" | "caller" = "machine"): DecodedSnapshot {
+export function decodeSnapshot(
+  bytes: Uint8Array,
+  reader: "machine" | "caller" | "migration" = "machine",
+): DecodedSnapshot {
   const [root, serial, isMarked, undefinedFields, buffers, shared] = decodePayload(bytes, "the snapshot") as Layout;
   if (typeof root?.status !== "string" || typeof serial !== "number") throw new Error("the snapshot is damaged");
   if (undefinedFields === undefined) return { root, serial, isMarked };
-  if (reader === "machine") {
-    restoreUndefinedFields(root, undefinedFields);
-    restoreSharedObjects(root, shared ?? []);
-  }
-  return { root: withBuffers(root, buffers), serial, isMarked };
+  if (reader !== "caller") restoreUndefinedFields(root, undefinedFields);
+  if (reader === "machine") restoreSharedObjects(root, shared ?? []);
+  return { root: withBuffers(root, buffers), serial, isMarked, ...(reader === "migration" && shared && { shared }) };
 }
 
 function mark(root: unknown, locate: Locate): unknown {

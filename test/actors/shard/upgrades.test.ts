@@ -220,3 +220,31 @@ it("orders versions by their numbers", () => {
   const sorted = ["", "1", "1.0", "1.2", "1.10", "2", "10", "v1", "v9", "v10"];
   expect(sorted.toReversed().toSorted(compareVersions)).toEqual(sorted);
 });
+
+it("converts an object once that the context holds twice, and keeps it one unless the migration parts it", async () => {
+  type Item = { price: number };
+  type Cart = { items: Item[]; selected: Item; favourite: Item; places?: number[] };
+  const context = (): Cart => {
+    const item = { price: 5 };
+    return { items: [item], selected: item, favourite: item };
+  };
+  const placesIn = ({ items, selected, favourite }: Cart) => [selected, favourite].map((item) => items.indexOf(item));
+  const on = { look: { actions: assign({ places: (step) => placesIn(step.context as Cart) }) } };
+  const rig = new Rig();
+  const first = await rig.host(order({ context, on }));
+  await rig.run(first.create("o", undefined));
+  await rig.run(first.close());
+  const migrate: ActorKindOptions["migrate"] = (snapshot) => {
+    const { items, selected } = snapshot.context as Cart;
+    for (const item of [...items, selected]) item.price *= 100;
+    return snapshot;
+  };
+  const second = await rig.host(order({ context, on, version: "2" }, { migrate }));
+  const { context: after } = await rig.run(second.send("o", { type: "look" }));
+  expect(after).toEqual({
+    items: [{ price: 500 }],
+    selected: { price: 500 },
+    favourite: { price: 5 },
+    places: [0, -1],
+  });
+});

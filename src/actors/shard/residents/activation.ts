@@ -9,6 +9,7 @@ import { ownMisfitOf } from "../../statechart/listed-actors.js";
 import { machinesWithAlways, tryAlways } from "../../statechart/new-always.js";
 import { withNewFields } from "../../statechart/new-fields.js";
 import type { Publisher } from "../../statechart/publisher.js";
+import { restoreSharedObjects } from "../../statechart/shared-objects.js";
 import { type ActorPath, type DecodedSnapshot, decodeSnapshot } from "../../statechart/snapshot-codec.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import type { Stored, StoredSnapshot } from "../../statechart/stored-snapshot.js";
@@ -79,8 +80,10 @@ export function activate(around: Surroundings, record: ActorRecord, publisher?: 
   const { kind } = around;
   try {
     const isOlder = record.version !== kind.version;
-    const stored = decodeSnapshot(record.snapshot);
-    const decoded = isOlder ? migrate(kind, stored, record.version) : stored;
+    const isMigrated = isOlder && kind.settings.migrate !== undefined;
+    const stored = decodeSnapshot(record.snapshot, isMigrated ? "migration" : "machine");
+    const decoded = isMigrated ? migrate(kind, stored, record.version) : stored;
+    restoreSharedObjects(decoded.root, stored.shared ?? [], { isMigrated });
     const misfit = ownMisfitOf(kind.machine, decoded.root);
     if (misfit !== null) return { actor: null, reason: misfitReason(kind, misfit, isOlder) };
     const actor = newActor(around, record.id, record.incarnation, publisher);
