@@ -62,6 +62,7 @@ function fitsFormat2(step: Step | undefined): boolean {
 /** Starts the failed undo step again, and those that it stopped. Returns why that is rejected, or null. */
 export function retryUndo(run: Run, { by, reason }: Attribution): string | null {
   const status = run.steps.undoStatus;
+  if (status === "completed") return "none of its undo steps has failed";
   if (status !== "failed") return status === undefined ? "it has undone no step" : `its undo is ${status}, not failed`;
   reopenUndo(run);
   run.note({ type: "undo.retried", by, reason });

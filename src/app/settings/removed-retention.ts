@@ -17,7 +17,7 @@ import { RUN_RETENTION } from "./setting-values.js";
 /** Default values by name. Infinity stands for no limit. */
 type Defaults = Readonly<Record<string, number>>;
 
-/** On PostgreSQL, ended tasks and runs need no memory, so their number has no default limit. */
+/** Returns the values without those retentions, or fields of them, that delete earlier than their defaults. */
 export function withoutShortRetention(values: SettingValues, isOnPostgres: boolean): SettingValues {
   const defaults = serviceDefaults(isOnPostgres);
   const entries = Object.entries(values).map(([name, value]) => {
@@ -29,6 +29,7 @@ export function withoutShortRetention(values: SettingValues, isOnPostgres: boole
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }
 
+/** On PostgreSQL, ended tasks need no memory, so their number has no default limit. */
 function serviceDefaults(isOnPostgres: boolean): Defaults {
   return {
     "parts.services.tasks.endedMs": TASKS.endedMs,

@@ -155,7 +155,7 @@ function testCompensation(open: OpenBackend): void {
     expect(await ended(id)).toMatchObject({ status: "failed", undo: "completed", waitsFor: [] });
     expect(order().slice(3)).toEqual(["hold[undo]", "hold[undo]", "hold[undo]", "pay[undo]"]);
     expect(keysOf("hold[undo]")).toHaveLength(1);
-    await expect(flows.retryUndo(id)).rejects.toThrow("its undo is completed");
+    await expect(flows.retryUndo(id)).rejects.toThrow("none of its undo steps has failed");
   });
 
   it("cleans up and undoes after a cancellation, and lets a failed undo be settled by hand", async () => {
