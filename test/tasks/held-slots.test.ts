@@ -153,3 +153,19 @@ it.each<[string, number, Wait]>([
   await world.run(withinMs);
   expect(results).toMatchObject(BOTH_SMALL);
 });
+
+it.each([{}, { prefetch: 2 }])("a loan ends when its handler is abandoned, with %o", async (options) => {
+  const { world, a, b } = await hostedTree();
+  const terms = { type: "thumbnail", timeoutMs: 300, retry: { maxAttempts: 1 } };
+  const album = async ({ input }: TaskContext) =>
+    await (await tasks(a).create({ ...terms, input })).result.catch(() => "none");
+  const thumbnail = ({ input }: TaskContext) => (input === "hang" ? forever() : "small");
+  await world.settle(tasks(a).work({ album, thumbnail }, { slots: 1, ...options }));
+  const results: unknown[] = [];
+  for (const input of ["hang", "end"]) {
+    const { result } = await world.settle(tasks(b).create({ type: "album", input }));
+    void result.then((value) => results.push(value));
+    await world.run(60_000);
+  }
+  expect(results).toEqual(["none", "small"]);
+});

@@ -5,7 +5,7 @@ import type { Waiter } from "./handler-waits.js";
 
 export interface Loan {
   readonly cost: number;
-  /** Resolves when the attempt has ended. */
+  /** Resolves when the attempt has ended, or its handler was given up. */
   readonly ended: Promise<void>;
 }
 

@@ -6,7 +6,7 @@
  * of this node awaits get one: any other task might wait too, and so a whole queue would start at once.
  *
  * LND1. A loan starts only if it fits beside the worker's other loans and its handlers that do not wait.
- * LND2. A loan ends with its task. The root counts it as a claim, and assigns nothing until the slots are free again.
+ * LND2. A loan ends with its attempt. The root counts it as a claim, and assigns nothing until the slots are free again.
  */
 import type { Timer } from "../../base/time/clock.js";
 import { isManual } from "../../base/time/manual-clock.js";
@@ -53,9 +53,14 @@ export class SlotLender implements WaitObserver {
   }
 
   ended(holder: Holder): void {
+    this.dismiss(holder);
+    releaseFrame(holder.frame);
+  }
+
+  /** Stops counting a handler. One that was given up keeps its frame until `ended`, because traces still show it. */
+  dismiss(holder: Holder): void {
     const { account, frame } = holder;
     this.#holders.delete(frame.name);
-    releaseFrame(frame);
     account.holders.delete(holder);
     account.isQuiet = false;
     this.#changed();
