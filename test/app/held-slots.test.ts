@@ -1,6 +1,7 @@
 /** An application wraps its handlers, which must not hide their waits from the lender of slots. */
 import { expect, it } from "vitest";
 import { type App, startApp } from "../../src/app.js";
+import { stepTimeMs } from "../../src/base/user-context.js";
 import { testApp } from "../../src/testing/index.js";
 import { double } from "./shop.js";
 
@@ -15,4 +16,45 @@ it.for([
   );
   await using app: Pick<App, "tasks"> & AsyncDisposable = await start({ tasks });
   expect(await (await app.tasks.create(double, 3)).result).toBe(8);
+});
+
+/** Starts ten parents that each await a child, and returns how long each has waited on the date. */
+async function withParents(terms: object, failures = 0, slots = 10) {
+  const app = await testApp({ name: "shop", logger: "silent" });
+  const waitedMs: number[] = [];
+  const parent = async (): Promise<void> => {
+    const startMs = stepTimeMs();
+    const { result } = await app.tasks.create({ type: "child", ...terms });
+    await result;
+    waitedMs.push(stepTimeMs() - startMs);
+  };
+  const child = ({ attempt }: { readonly attempt: number }): void => {
+    if (attempt <= failures) throw Object.assign(new Error("bad"), { retryAfterMs: (attempt - 1) * 300 });
+  };
+  await app.tasks.work({ parent, child }, { slots });
+  for (let count = 0; count < 10; count++)
+    await app.tasks.create({ type: "parent", delayMs: 1_000, timeoutMs: 600_000, retry: { maxAttempts: 1 } });
+  return { app, waitedMs };
+}
+
+it.for([
+  ["delayed", { delayMs: 5_000 }, 0, 10, 5_000],
+  ["retried at once", {}, 1, 10, 0],
+  ["retried later", {}, 2, 10, 300],
+  ["too costly for the free slot", { cost: 2 }, 0, 11, 0],
+] as const)("during pass, a child that is %s gets its loan on time", async ([, terms, failures, slots, dueMs]) => {
+  const { app, waitedMs } = await withParents(terms, failures, slots);
+  await using _ = app;
+  await app.pass(3_600_000);
+  expect(waitedMs).toEqual(Array.from({ length: 10 }, () => dueMs));
+});
+
+it("during pass, a child gets its loan once its type is resumed", async () => {
+  const { app, waitedMs } = await withParents({});
+  await using _ = app;
+  await app.tasks.pause("child");
+  await app.pass(3_000);
+  await app.tasks.resume("child");
+  await app.pass(3_600_000);
+  expect(waitedMs).toEqual(Array.from({ length: 10 }, () => 2_000));
 });

@@ -8,10 +8,10 @@
  * LND1. A loan starts only if it fits beside the worker's other loans and its handlers that do not wait.
  * LND2. A loan ends with its attempt. The root counts it as a claim, and assigns nothing until the slots are free again.
  */
-import type { Timer } from "../../base/time/clock.js";
-import { isManual } from "../../base/time/manual-clock.js";
+import { isManual, pollAt } from "../../base/time/manual-clock.js";
 import type { RemoteBoard } from "../client/task-board.js";
 import type { Follower, WaitObserver } from "../creator/task-follower.js";
+import { CheckTimer } from "./check-timer.js";
 import { releaseFrame, takeFrame } from "./handler-frames.js";
 import { firstOf, HandlerWaits } from "./handler-waits.js";
 import type { HeldTask, Holder, Loan, SlotAccount } from "./slot-account.js";
@@ -31,7 +31,9 @@ export class SlotLender implements WaitObserver {
   /** By the name of each one's frame. */
   readonly #holders = new Map<string, Holder>();
   readonly #waits = new HandlerWaits((frame) => this.#holders.get(frame));
-  #timer: Timer | null = null;
+  readonly #timer: CheckTimer;
+  /** The pause before the first check after a change. A test's date stands still while its handlers wait. */
+  readonly #firstDelayMs: number;
   #delayMs = 0;
   #reviewedAtMs = -Infinity;
   #hasChanged = false;
@@ -40,6 +42,8 @@ export class SlotLender implements WaitObserver {
 
   constructor(board: RemoteBoard) {
     this.#board = board;
+    this.#timer = new CheckTimer(board.clock);
+    this.#firstDelayMs = isManual(board.clock) ? 0 : CHECK_MIN_MS;
   }
 
   /** Call it before a handler starts, and `ended` afterwards. */
@@ -78,43 +82,48 @@ export class SlotLender implements WaitObserver {
 
   #changed(): void {
     this.#hasChanged = true;
-    if (this.#timer !== null && this.#delayMs <= CHECK_MIN_MS) return;
-    if (this.#timer !== null) this.#board.clock.clearTimeout(this.#timer);
-    this.#timer = null;
+    if (this.#timer.isSet && this.#delayMs <= this.#firstDelayMs) return;
+    this.#timer.clear();
     this.#planCheck();
   }
 
   #planCheck(): void {
     if (this.#isChecking || this.#holders.size === 0 || this.#waits.size === 0) return;
     const { clock } = this.#board;
-    // A test's clock stands still while its handlers wait.
-    const firstMs = isManual(clock) ? 0 : CHECK_MIN_MS;
-    this.#delayMs = this.#hasChanged ? firstMs : Math.min(CHECK_MAX_MS, Math.max(CHECK_MIN_MS, 2 * this.#delayMs));
-    this.#timer = clock.setTimeout(() => void this.#check(), this.#delayMs);
+    const followsChange = this.#delayMs === this.#firstDelayMs;
+    this.#delayMs = this.#hasChanged
+      ? this.#firstDelayMs
+      : Math.min(CHECK_MAX_MS, Math.max(CHECK_MIN_MS, 2 * this.#delayMs));
+    // A test's date may jump after any pause, so a review cannot be left for later.
+    const mustReview = isManual(clock) && !this.#hasChanged;
+    this.#timer.set(() => void this.#check(mustReview), this.#delayMs);
+    if (mustReview && followsChange) pollAt(clock);
   }
 
-  async #check(): Promise<void> {
-    if (this.#timer !== null) this.#board.clock.clearTimeout(this.#timer);
-    this.#timer = null;
+  async #check(mustReview = false): Promise<void> {
+    if (this.#isChecking) return;
+    this.#timer.clear();
     this.#isChecking = true;
     this.#hasChanged = false;
     try {
-      do {
+      this.#hasEndedLoan = false;
+      await this.#lendWhereStuck(mustReview);
+      while (this.#hasEndedLoan) {
         this.#hasEndedLoan = false;
-        await this.#lendWhereStuck();
-      } while (this.#hasEndedLoan);
+        await this.#lendWhereStuck(false);
+      }
     } finally {
       this.#isChecking = false;
       this.#planCheck();
     }
   }
 
-  async #lendWhereStuck(): Promise<void> {
+  async #lendWhereStuck(mustReview: boolean): Promise<void> {
     const nowMs = this.#board.clock.now();
     const accounts = [...new Set(Array.from(this.#holders.values(), ({ account }) => account))];
-    const stuck = accounts.filter((account) => this.#mayBeStuck(account, nowMs));
+    const stuck = accounts.filter((account) => this.#mayBeStuck(account, nowMs) || mustReview);
     if (stuck.length === 0) return;
-    if (nowMs - this.#reviewedAtMs >= REVIEW_MS) {
+    if (mustReview || nowMs - this.#reviewedAtMs >= REVIEW_MS) {
       this.#reviewedAtMs = nowMs;
       for (const account of accounts) account.tried = new WeakSet();
       await this.#waits.review();
@@ -158,7 +167,8 @@ export class SlotLender implements WaitObserver {
     // Its handler is about to go on, and needs the slot back. If the task is retried instead, a review finds that.
     this.#waits.disown(wait);
     this.#hasEndedLoan = true;
-    if (!this.#isChecking) await this.#check();
+    this.#delayMs = this.#firstDelayMs;
+    await this.#check();
   }
 
   /**
