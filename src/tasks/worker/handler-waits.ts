@@ -87,6 +87,9 @@ export class HandlerWaits<Handler extends Waiter> {
 /** Returns at most `count` items. */
 export function firstOf<Item>(items: Iterable<Item>, count: number): Item[] {
   const first: Item[] = [];
-  for (const item of items) if (first.push(item) === count) break;
+  for (const item of items) {
+    first.push(item);
+    if (first.length === count) break;
+  }
   return first;
 }

@@ -67,7 +67,8 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   }
 
   keepOutcome({ id, token, attempt }: Attempt, outcome: Outcome): void {
-    const [oldest = ""] = this.#outcomes.set(id, { ...outcome, token, attempt }).keys();
+    this.#outcomes.set(id, { ...outcome, token, attempt });
+    const [oldest = ""] = this.#outcomes.keys();
     if (this.#outcomes.size > OUTCOMES_MAX) this.#outcomes.delete(oldest);
   }
 
@@ -75,7 +76,8 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   countCutShort({ id, createdAtMs }: Attempt): number {
     const key = `${createdAtMs} ${id}`;
     const count = (this.#cutShort.get(key) ?? 0) + 1;
-    const [oldest = ""] = this.#cutShort.set(key, count).keys();
+    this.#cutShort.set(key, count);
+    const [oldest = ""] = this.#cutShort.keys();
     if (this.#cutShort.size > OUTCOMES_MAX) this.#cutShort.delete(oldest);
     return count;
   }

@@ -5,6 +5,10 @@
  * A _loan_ is a task that a worker has claimed by its id, beyond the slots that the root sees. Only tasks that a handler
  * of this node awaits get one: any other task might wait too, and so a whole queue would start at once.
  *
+ * The lender _checks_ its workers from time to time. A worker is _quiet_ if none of its handlers has started or ended since
+ * the last check. A _review_ traces known waits again, and asks again for the tasks that were not available. To _presume_
+ * a wait is to count it as a handler's although no trace shows that, which is the last resort of a worker that stays full.
+ *
  * LND1. A loan starts only if it fits beside the worker's other loans and its handlers that do not wait.
  * LND2. A loan ends with its attempt. The root counts it as a claim, and assigns nothing until the slots are free again.
  */
@@ -121,7 +125,8 @@ export class SlotLender implements WaitObserver {
   async #lendWhereStuck(mustReview: boolean): Promise<void> {
     const nowMs = this.#board.clock.now();
     const accounts = [...new Set(Array.from(this.#holders.values(), ({ account }) => account))];
-    const stuck = accounts.filter((account) => this.#mayBeStuck(account, nowMs) || mustReview);
+    const stuck = accounts.filter((account) => mustReview || mayBeStuck(account, nowMs));
+    for (const account of accounts) this.#markQuiet(account, nowMs);
     if (stuck.length === 0) return;
     if (mustReview || nowMs - this.#reviewedAtMs >= REVIEW_MS) {
       this.#reviewedAtMs = nowMs;
@@ -136,13 +141,12 @@ export class SlotLender implements WaitObserver {
     }
   }
 
-  /** A worker whose handlers keep ending pays for no trace. One with a free slot can only lack room for a costly task. */
-  #mayBeStuck(account: SlotAccount, nowMs: number): boolean {
-    const wasQuiet = account.isQuiet;
-    if (!wasQuiet) account.quietSinceMs = nowMs;
+  /** Begins a worker's quiet time. The next check follows soon, to see whether it has lasted. */
+  #markQuiet(account: SlotAccount, nowMs: number): void {
+    if (account.isQuiet) return;
     account.isQuiet = true;
-    this.#hasChanged ||= !wasQuiet;
-    return account.isFull ? wasQuiet || account.hasWaiter : nowMs - account.quietSinceMs >= REVIEW_MS;
+    account.quietSinceMs = nowMs;
+    this.#hasChanged = true;
   }
 
   async #lend(account: SlotAccount): Promise<void> {
@@ -196,4 +200,10 @@ export class SlotLender implements WaitObserver {
     const answer = await this.#board.within({ timeoutMs: CHECK_MAX_MS }, describe).catch(() => null);
     return answer?.task.type;
   }
+}
+
+/** A worker whose handlers keep ending pays for no trace. One with a free slot can only lack room for a costly task. */
+function mayBeStuck(account: SlotAccount, nowMs: number): boolean {
+  if (account.isFull) return account.isQuiet || account.hasWaiter;
+  return account.isQuiet && nowMs - account.quietSinceMs >= REVIEW_MS;
 }
