@@ -3,7 +3,10 @@ import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { summaryOf } from "../../machines/schedules/summaries.js";
 import { ScheduleTables } from "../../machines/schedules/tables.js";
+import { Run } from "../../machines/workflows/run.js";
 import { decodeRecord } from "../../machines/workflows/typed-values.js";
+import { uncertainUndosOf } from "../../machines/workflows/uncertain-undos.js";
+import { keptMsOf } from "../../src/actors/shard/steps/generated-key.js";
 import { AS_PLAIN_DATA, decodeSnapshot, toLiveError, unmark } from "../../src/actors/statechart/snapshot-codec.js";
 import { decodeCheckpoint } from "../../src/tasks/checkpoints/checkpoint-values.js";
 import { decodePayload } from "../../src/tree/protocol/payload.js";
@@ -34,4 +37,13 @@ it("reads the spec of a schedule that no replica lists", () => {
   const tables = { get: (table: string) => (table === "specs" ? frozen.schedule : undefined) };
   const summary = summaryOf(new ScheduleTables(tables as never, { nowMs: 0 } as never), "nightly");
   expect(summary).toMatchObject({ nextMs: null, problem: expect.stringContaining("no running replica lists it") });
+});
+
+it("reads a run whose child has ended with an uncertain undo", () => {
+  const run = new Run(frozen.uncertainRun.summary, frozen.uncertainRun);
+  expect(uncertainUndosOf(run).map(({ id }) => id)).toEqual(["child"]);
+});
+
+it("reads the timeout of a generated key", () => {
+  expect(keptMsOf(frozen.generatedKey, 86_400_000)).toBe(360_000);
 });

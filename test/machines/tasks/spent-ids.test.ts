@@ -61,3 +61,21 @@ it("reads the rows that release 0.13.0 stores", () => {
   board.tables.apply({ table: "spent keys", key: "k", value: "x" });
   expect(create(board, { idempotencyKey: "k" })).toEqual({ type: "task.known", id: "x" });
 });
+
+it("reads the late deaths that release 0.13.0 stores", () => {
+  const board = new TaskBoard({ endedBytesMax: 1_000 });
+  board.register("a");
+  create(board, { id: "x", input: "x".repeat(2_000) });
+  board.fail("a", board.given("a")[0]?.token ?? 0, true);
+  board.tables.apply({ table: "late deaths", key: "other", value: 100 });
+  expect(create(board, { type: "other" })).toBe("TOO_MANY_TASKS");
+});
+
+it("reads the unnamed task that release 0.13.0 stores", () => {
+  const board = new TaskBoard({ endedMax: 1 });
+  board.register("a");
+  for (const id of ["till-1", "z"]) create(board, { id });
+  board.tables.apply({ table: "tasks", key: "till-1", value: ["t", { isUnnamed: true }, null, "", board.nowMs, null] });
+  for (let count = 0; count < 2; count += 1) board.complete("a", board.given("a")[0]?.token ?? 0);
+  expect([board.view.has("till-1"), board.tables.size("spent ids")]).toEqual([false, 0]);
+});
