@@ -203,7 +203,9 @@ test("new tools and replicas that may not migrate name the other release, and th
   expect(await query(storage.options.storage, secretTable)).toEqual([]);
   await old.stop();
   expect(await failureOf("task", "list")).toContain('run "fractal-tree migrate"');
-  expect(await failureOf("backup", join(await newFolder(), "saved"))).toContain("backup with the earlier release");
+  expect(await failureOf("backup", join(await newFolder(), "saved"), "--log", "shop")).toContain(
+    "backup with the earlier release",
+  );
 });
 
 test("an orchestrator without an application waits for an old one, which then cannot start again", async () => {
