@@ -23,6 +23,11 @@ export async function ensureSecret(database: Database): Promise<string> {
   return secret;
 }
 
+/** Returns the secret without waiting for a migration, or null if it cannot be read: `ensureSecret` then says why. */
+export function peekSecret(database: Database): Promise<string | null> {
+  return database.peek((session) => readSecret(session, database.schema)).catch(() => null);
+}
+
 /** Reads the secret for a tool, which writes and migrates nothing. `s` is the schema, quoted. @throws StateManagerError */
 export async function readSecret(session: SqlSession, s: string): Promise<string> {
   const table = `${s}.transport_secret`;

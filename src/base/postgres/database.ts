@@ -227,6 +227,11 @@ export class Database {
     return this.#limited(work);
   }
 
+  /** As `use`, but neither waits for `open` nor migrates. `close` gives it up. */
+  peek<Result>(work: Work<Result>): Promise<Result> {
+    return this.#limited(work, this.#closed.signal);
+  }
+
   /** As `use`, for work that no caller waits for. Its statements have no time limit, and `close` gives them up. */
   inBackground(work: (session: SqlSession) => Promise<void>): Promise<void> {
     return this.#limited((session) => work(session.limitedTo(DELAY_MAX_MS)), this.#closed.signal);
