@@ -68,6 +68,8 @@ export class JoinLoop {
       }
       this.#latest = this.#join();
     }
+    // A join that began after the end rejects, and nobody else may wait for it.
+    this.#latest.catch(() => {});
   }
 
   #join(): Join {
