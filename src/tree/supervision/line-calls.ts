@@ -15,7 +15,10 @@ const BYTES_PER_CHARACTER = 8;
 const PENDING_BYTES_MIN = 80_000_000;
 const MEASURE_EVERY_BYTES = PENDING_BYTES_MIN / 10;
 const STALL_MS = 1_000;
-/** The stall once three quarters of the free heap are taken. The rest must last until a busy database is back. */
+/**
+ * The stall once two thirds of the free heap are taken. The rest must last until a busy database is back, and V8 may end
+ * a process on a busy machine when its heap is four fifths full.
+ */
 const LONG_STALL_MS = 30_000;
 
 export class LineCalls {
@@ -70,7 +73,7 @@ export class LineCalls {
     this.#unmeasuredBytes = 0;
     const share = this.#takenShareOfHeap();
     if (share <= 1 / 2 || this.#pendingBytes < PENDING_BYTES_MIN) return;
-    this.#pause(share > 3 / 4 ? LONG_STALL_MS : STALL_MS);
+    this.#pause(share > 2 / 3 ? LONG_STALL_MS : STALL_MS);
   }
 
   /** Returns how much of the heap that was free the pending lines may have taken. */
