@@ -8,6 +8,7 @@ import { contract, operation } from "../../src/index.js";
 const work = contract("work", 1, { finish: operation<void, void>() });
 const MEMBERS = ["shop.a", "shop.b", "shop.c"];
 const STRATEGIES = {
+  note: { type: "last_writer_wins" },
   "tags/": { type: "merge_function", merge: mergers.union },
   "legal/": { type: "reject" },
 } as const;

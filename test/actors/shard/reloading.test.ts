@@ -66,10 +66,10 @@ describe.for([
     expect(root.context.list).toStrictEqual([{ b: {}, e: 1 }]);
   });
 
-  it("accepts a context that fits only without its undefined fields", async () => {
+  it("counts undefined fields against the limit, because a load would fill those that were left out", async () => {
     const context = Object.fromEntries(Array.from({ length: 200 }, (_, place) => [`field${place}`, undefined]));
-    const { send } = await start(machineOf({ context }), { maxSnapshotBytes: 500 });
-    expect((await send("any")).revision).toBe(2);
+    const created = start(machineOf({ context }), { maxSnapshotBytes: 500 });
+    await expect(created.then(({ send }) => send("any"))).rejects.toThrow("maxSnapshotBytes");
   });
 
   it("reads the last snapshot of a stopped child", async () => {

@@ -13,7 +13,7 @@ const UNCONFINED: Readonly<Record<Episode, readonly [seed: number, rule: Confine
   fillQuotas: [1, "quota"],
   loopTightly: [1, "siblings-served"],
   meetCopyOfParent: [6, "ancestors-stay"],
-  reportNewerParent: [4, "ancestors-stay"],
+  reportNewerParent: [1, "ancestors-stay"],
   withdrawGrant: [1, "withdrawn"],
 };
 
