@@ -3,18 +3,22 @@
  * steps see the same whether or not the actor was loaded again in between.
  *
  * A child keeps those of its results that can be stored. As in XState, the machine can read them from its `children`,
- * so those are pruned late: the earliest go when the machine spawns more, or when the snapshot needs the room. A child
- * to which the machine holds a reference is never pruned.
+ * so those are pruned late: by the rule of all machines (finished-children.ts), and when the snapshot needs the room.
  */
 import { type AnyActorRef, type AnyMachineSnapshot, matchesState, type StateValue } from "xstate";
-import { type Member, members, trim } from "./durable-logic.js";
+import { rememberRemoved } from "../../tree/statechart/child-id-patterns.js";
+import {
+  FINISHED_CHILDREN_KEPT,
+  searchReferences,
+  surplusChildren,
+  withoutChildren,
+} from "../../tree/statechart/finished-children.js";
+import { aliases, type Member, members, trim } from "./durable-logic.js";
 import { isAttached, isInvoked, isRunning, statusOf } from "./durable-persist.js";
 import type { LiveTimer } from "./durable-timers.js";
 import type { AnySnapshot } from "./handle.js";
-import { mapReferences } from "./references.js";
 import { type EndedSnapshot, type Locate, storedBytesOf, type StoredReference } from "./snapshot-codec.js";
 import { definedFields } from "./undefined-fields.js";
-import { rememberRemoved } from "./child-id-patterns.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -44,8 +48,6 @@ export const PRUNINGS_WHEN_FULL: readonly Pruning[] = [
 const RESULTS = ["context", "output", "error"] as const;
 /** A result that the machine has no reference to may take this part of the snapshot's limit. */
 const UNREFERENCED_SHARE = 1 / 256;
-/** Each child that is kept adds to the time of every step. */
-const KEPT_BY_DEFAULT = 128;
 
 /** Completes the end of a child that is no longer running. Returns its last snapshot, with all its results. */
 export function endChild(member: Member, { bytesMax }: EndedLimits, locate: Locate): AnySnapshot {
@@ -92,22 +94,17 @@ export function pruneFinished(
     const kept = (referenced ??= referencedBy(running, timers));
     const loose = finished.filter((member) => !kept.has(member) && spared?.has(member) !== true);
     for (const member of loose) if (member.resultBytes > smallBytes) trimResults(member, smallBytes, locate);
-    const spawned = loose
-      .filter((member) => !isInvoked(member))
-      .toSorted((one, other) => other.endOrder - one.endOrder);
-    if (spawned.length > childrenMax) removeChildren(parent, spawned.slice(childrenMax));
+    const surplus = surplusChildren(parent.ref.getSnapshot() as AnyMachineSnapshot, loose, childrenMax);
+    if (surplus.length > 0) removeChildren(parent, surplus);
   }
 }
 
-/**
- * The pruning after a step that has created these children. By default only a `spawn` causes one, so a machine can read
- * the results of any number of children that it has spawned together.
- */
+/** The pruning after a step that has created these children. By default only a `spawn` causes one (FCH1). */
 export function pruningAfter(created: readonly Member[], { finishedChildrenMax }: EndedLimits): Pruning {
   if (finishedChildrenMax !== undefined) return { childrenMax: finishedChildrenMax, isTrimming: true };
   const spawned = created.filter((member) => isRunning(member.parent) && !isInvoked(member));
   const parents = new Set(spawned.map(({ parent }) => parent as Member));
-  return { parents, childrenMax: KEPT_BY_DEFAULT, spared: new Set(spawned), isTrimming: false };
+  return { parents, childrenMax: FINISHED_CHILDREN_KEPT, spared: new Set(spawned), isTrimming: false };
 }
 
 function finishedChildrenOf({ type, ref }: Member): Member[] {
@@ -121,17 +118,14 @@ function finishedChildrenOf({ type, ref }: Member): Member[] {
 }
 
 function referencedBy(running: readonly Member[], timers: readonly LiveTimer[]): ReadonlySet<Member> {
-  const found = new Set<Member>();
-  const held = running.map(({ ref }) => ref.getSnapshot() as Fields).map(({ context, input }) => [context, input]);
-  mapReferences([held, timers.map(({ event }) => event)], (member) => void found.add(member));
-  return found;
+  const snapshots = running.map(({ ref }): unknown => ref.getSnapshot());
+  const delayedEvents = timers.map(({ event }) => event);
+  const { held } = searchReferences(snapshots, delayedEvents);
+  return new Set([...held].flatMap((object) => members.get(object) ?? aliases.get(object) ?? []));
 }
 
 function removeChildren(parent: Member, removed: readonly Member[]): void {
-  const snapshot = parent.ref.getSnapshot() as AnyMachineSnapshot;
-  const refs = new Set<unknown>(removed.map(({ ref }) => ref));
-  const children = Object.fromEntries(Object.entries(snapshot.children).filter(([, ref]) => !refs.has(ref)));
-  trim(parent, { ...snapshot, children });
+  trim(parent, withoutChildren(parent.ref.getSnapshot() as AnyMachineSnapshot, removed));
   rememberRemoved(parent, removed);
   parent.hasPruned = true;
 }

@@ -4,7 +4,7 @@ import { textOf } from "../../base/mishaps.js";
 import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
 import { activeNodes, logicOf, misfitOf } from "./fit.js";
 import { InvalidSnapshot } from "./persisted-snapshot.js";
-import { copyData } from "./copy-data.js";
+import { ownCopy } from "../../base/own-copy.js";
 import { AS_PLAIN_DATA, unmark } from "./snapshot-codec.js";
 import type { Stored, StoredAfter, StoredChild } from "./stored-snapshot.js";
 
@@ -41,7 +41,7 @@ function delayOf(node: AnyStateNode, after: string, context: unknown): number {
   let delay: unknown = Number.isNaN(Number(after)) ? node.machine.implementations.delays[after] : Number(after);
   try {
     if (typeof delay === "function")
-      delay = delay({ context: unmark(copyData(context), AS_PLAIN_DATA), event: { type: "xstate.init" } });
+      delay = delay({ context: unmark(ownCopy(context), AS_PLAIN_DATA), event: { type: "xstate.init" } });
   } catch (thrown) {
     throw new InvalidSnapshot(`${problem}: ${textOf(thrown)}`, { cause: thrown });
   }

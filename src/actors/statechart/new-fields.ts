@@ -7,9 +7,9 @@
  */
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
+import { copyLiteral } from "../../tree/statechart/copy-literal.js";
 import { isMachine } from "../../tree/statechart/describe.js";
 import { constantExpressionsIn } from "./constant-expressions.js";
-import { copyData } from "./copy-data.js";
 import { declarationsOf } from "./declarations.js";
 import { isActive } from "./invoke-options.js";
 import { childLogic, type ListedActors } from "./listed-actors.js";
@@ -72,7 +72,7 @@ function newFieldsOf(
   const before = original()?.context;
   return missing.flatMap((field) => {
     const value = isObject(before) && field.name in before ? undefined : field.initialValue();
-    return value === undefined ? [] : [[field.name, copyData(value)] as const];
+    return value === undefined ? [] : [[field.name, copyLiteral(value)] as const];
   });
 }
 

@@ -12,7 +12,7 @@ import { toLiveSnapshot } from "./ended-children.js";
 import type { AnySnapshot } from "./handle.js";
 import { endedReference } from "./references.js";
 import { StepFailure } from "./step-failure.js";
-import { isPlausibleChild } from "./child-id-patterns.js";
+import { isPlausibleChild } from "../../tree/statechart/child-id-patterns.js";
 
 /** The step can be taken again, with this id among its `prunedIds`. */
 export class PrunedChildFailure extends StepFailure {

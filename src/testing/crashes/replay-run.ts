@@ -4,6 +4,7 @@
  */
 import {
   type AnyActor,
+  type AnyActorLogic,
   type AnyActorRef,
   type AnyActorScope,
   type AnyEventObject,
@@ -22,6 +23,7 @@ import { atStepTime } from "../../base/user-context.js";
 import type { CrashReport } from "../../tree/crash/crash-report.js";
 import { sendsNoEvent } from "../../tree/statechart/crash-cause.js";
 import { surround } from "../../tree/statechart/host.js";
+import { initialSnapshotOf } from "../../tree/statechart/initial-context.js";
 import { lendParent, NO_PARENT } from "../../tree/statechart/lent-parent.js";
 import { LoopBounds } from "../../tree/statechart/loop-bounds.js";
 import { portOf } from "../../tree/statechart/port.js";
@@ -83,8 +85,8 @@ export class ReplayRun {
   #compute(event: AnyEventObject): AnyMachineSnapshot {
     const machine = this.#machine;
     const before = this.snapshot;
-    if (before === null)
-      return this.#bounds.step(machine, 1, () => machine.getInitialSnapshot(this.#scope, event["input"]));
+    const start = (): unknown => initialSnapshotOf(machine, this.#scope, event["input"]);
+    if (before === null) return this.#bounds.step(machine, 1, start) as AnyMachineSnapshot;
     return this.#bounds.step(machine, 0, () => machine.transition(before, event, this.#scope));
   }
 
@@ -122,9 +124,18 @@ export class ReplayRun {
   }
 
   #observe(event: InspectionEvent): void {
+    if (event.type === "@xstate.actor") giveOwnContext(event.actorRef as AnyActor);
     const loop = this.#bounds.observe(event);
     if (loop !== null) throw loop;
   }
+}
+
+/** A child never starts, but XState computes its first step, whose `assign` may change the context in place. */
+function giveOwnContext(actor: AnyActor): void {
+  const logic = actor.logic as AnyActorLogic;
+  const getInitialSnapshot: AnyActorLogic["getInitialSnapshot"] = (scope, input) =>
+    initialSnapshotOf(logic, scope, input);
+  actor.logic = Object.setPrototypeOf({ getInitialSnapshot }, logic) as AnyActorLogic;
 }
 
 function checkMessage({ kind, id, event }: Pick<OutgoingMessage, "kind" | "id" | "event">): void {

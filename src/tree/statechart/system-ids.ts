@@ -39,6 +39,7 @@ export class SystemIds {
 
   /** Lists the actor and its descendants under their ids again. */
   keep(actor: AnyActorRef | undefined): void {
+    this.#dropEnded();
     for (const [id, each] of withSystemIds(actor)) if (this.#running(id) === undefined) this.#kept.set(id, each);
   }
 
@@ -46,6 +47,11 @@ export class SystemIds {
   forget(actor: AnyActorRef | undefined): void {
     if (this.#kept.size === 0) return;
     for (const [id, each] of withSystemIds(actor)) if (this.#kept.get(id) === each) this.#kept.delete(id);
+  }
+
+  /** An actor that finishes by itself is not stopped, so `forget` is never called for it. */
+  #dropEnded(): void {
+    for (const id of this.#kept.keys()) this.#running(id);
   }
 
   #running(id: string): AnyActorRef | undefined {

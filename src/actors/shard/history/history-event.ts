@@ -12,7 +12,7 @@ import { toStoredError } from "../../../tree/protocol/stored-error.js";
 import { isBytes, isPlainPrototype } from "../../../base/realms.js";
 import type { ActorHistoryEntry } from "../../kind/history.js";
 import type { StoredEntry } from "../../state/history.js";
-import { copyData } from "../../statechart/copy-data.js";
+import { ownCopy } from "../../../base/own-copy.js";
 
 export type Omission = NonNullable<ActorHistoryEntry["omitted"]>;
 
@@ -90,7 +90,7 @@ function copyOf(event: AnyEventObject): AnyEventObject {
     return structuredClone(event);
   } catch {
     // It has functions, which `redact` may remove.
-    return copyData({ ...event });
+    return ownCopy({ ...event });
   }
 }
 

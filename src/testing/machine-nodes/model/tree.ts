@@ -11,6 +11,7 @@ import { isLiveKind } from "../../../actors/live/live-kind.js";
 import { applySchema } from "../../../actors/shard/checks.js";
 import type { NodeChildEvent } from "../../../tree/node/machine/child-news.js";
 import { lastToken, parentPath, pathBelow } from "../../../tree/protocol/path.js";
+import { initialSnapshotOf } from "../../../tree/statechart/initial-context.js";
 import { copyOf } from "../../actors/canonical.js";
 import type { MachineTestSettings } from "../options.js";
 import { Calls } from "./calls.js";
@@ -151,7 +152,7 @@ export class ModelTree implements ScopePort {
     if ("singleton" in plan && plan.singleton === true) throw new ModelGap(`${path} is a singleton`);
     this.draft.put(path, { plan, input, snapshot: null, invocations: [], observers: [] });
     for (const child of plan.children ?? []) if (isPlan(child)) this.#start(`${path}.${child.id}`, child, child.input);
-    this.#transition(path, (scope) => plan.machine.getInitialSnapshot(scope.forXState, input));
+    this.#transition(path, (scope) => initialSnapshotOf(plan.machine, scope.forXState, input));
   }
 
   #startActor(kind: Kind, path: string, input: unknown): void {

@@ -1,11 +1,18 @@
 /**
- * Tells a misspelled id from that of a removed child, which is not stored. Ids such as `job-1` and `job-2` share a
+ * Tells a misspelled id from that of a removed child, which is not kept. Ids such as `job-1` and `job-2` share a
  * pattern, and the process remembers the patterns that each machine has removed. Where it may have missed a removal,
  * as after a restart, an id counts as misspelled only if it is nearly a known one.
  */
 import type { AnyActorLogic } from "xstate";
-import type { Member } from "./durable-logic.js";
 import { isNearly } from "../../base/misspellings.js";
+import type { FinishedChild } from "./finished-children.js";
+
+/** One actor of a machine. */
+export interface PruningParent {
+  readonly logic: AnyActorLogic;
+  /** Whether it has ever removed a finished child. */
+  readonly hasPruned: boolean;
+}
 
 const PATTERNS_MAX = 1_000;
 /** More patterns than this come from data, in which similar ids are no mistake. */
@@ -13,10 +20,10 @@ const NAMES_MAX = 16;
 
 const removed = new WeakMap<AnyActorLogic, Set<string>>();
 /** The actors whose removed children are all among the patterns. */
-const fullyKnown = new WeakSet<Member>();
+const fullyKnown = new WeakSet<PruningParent>();
 
 /** Call it before setting `hasPruned`. */
-export function rememberRemoved(parent: Member, children: readonly Member[]): void {
+export function rememberRemoved(parent: PruningParent, children: readonly FinishedChild[]): void {
   const patterns = removed.get(parent.logic) ?? new Set();
   removed.set(parent.logic, patterns);
   if (!parent.hasPruned) fullyKnown.add(parent);
@@ -27,7 +34,7 @@ export function rememberRemoved(parent: Member, children: readonly Member[]): vo
 }
 
 /** Whether the id may be that of a removed child. */
-export function isPlausibleChild(parent: Member, id: string, presentIds: readonly string[]): boolean {
+export function isPlausibleChild(parent: PruningParent, id: string, presentIds: readonly string[]): boolean {
   const pattern = patternOf(id);
   const known = [...(removed.get(parent.logic) ?? []), ...presentIds.map(patternOf)];
   if (known.includes(pattern)) return true;
