@@ -4,6 +4,7 @@ import * as installed from "xstate";
 import type { AnyActor, AnyActorLogic, AnyActorScope, InspectionEvent } from "xstate";
 import * as oldest from "xstate-oldest";
 import { lendParent } from "../../src/tree/statechart/lent-parent.js";
+import { standInForRemoved } from "../../src/tree/statechart/removed-children.js";
 
 const ignore = (): void => {};
 
@@ -48,6 +49,24 @@ describe.each([
     lendParent(actor.system, machine, parent);
     actor.send({ type: "go" });
     expect(deliver.mock.calls).toEqual([[{ type: "direct" }], [{ type: "enqueued" }]]);
+  });
+
+  it("resolves sendTo, also within enqueueActions, through the children of the snapshot", () => {
+    const deliver = vi.fn<(event: unknown) => void>();
+    const actions = [
+      xstate.sendTo("gone", { type: "direct" }),
+      xstate.enqueueActions(({ enqueue }) => enqueue.sendTo("gone", { type: "enqueued" })),
+    ];
+    const machine = createMachine({ on: { go: { actions } } } as never);
+    const actor = start(machine);
+    standInForRemoved(actor, machine, () => ({ send: ignore, _send: deliver }) as unknown as AnyActor);
+    actor.send({ type: "go" });
+    expect(deliver.mock.calls).toEqual([[{ type: "direct" }], [{ type: "enqueued" }]]);
+  });
+
+  it("lists the delayed events in the _scheduledEvents of the system's snapshot", () => {
+    const actor = start(createMachine({ entry: xstate.raise({ type: "ping" }, { delay: 60_000 }) }));
+    expect(Object.values(actor.system.getSnapshot()["_scheduledEvents"])).toMatchObject([{ event: { type: "ping" } }]);
   });
 
   it("reports a microstep with its _transitions through system._sendInspectionEvent", () => {

@@ -9,7 +9,7 @@ import { type AnyActorRef, type AnyMachineSnapshot, matchesState, type StateValu
 import { rememberRemoved } from "../../tree/statechart/child-id-patterns.js";
 import {
   FINISHED_CHILDREN_KEPT,
-  searchReferences,
+  objectsHeldBy,
   surplusChildren,
   withoutChildren,
 } from "../../tree/statechart/finished-children.js";
@@ -120,7 +120,7 @@ function finishedChildrenOf({ type, ref }: Member): Member[] {
 function referencedBy(running: readonly Member[], timers: readonly LiveTimer[]): ReadonlySet<Member> {
   const snapshots = running.map(({ ref }): unknown => ref.getSnapshot());
   const delayedEvents = timers.map(({ event }) => event);
-  const { held } = searchReferences(snapshots, delayedEvents);
+  const held = objectsHeldBy(snapshots, delayedEvents);
   return new Set([...held].flatMap((object) => members.get(object) ?? aliases.get(object) ?? []));
 }
 

@@ -1,6 +1,6 @@
 /**
  * Applies the rule of finished-children.ts to the machines of a `PlainActor`. Call `withoutSurplus` after each step of
- * each actor.
+ * each actor. Children are removed in batches, so up to `REMOVAL_BATCH` more may stay.
  *
  * A child counts as finished once its parent has processed its last event, so the transition for that event can still read
  * it from `children`.
@@ -19,7 +19,7 @@ import {
   FINISHED_CHILDREN_KEPT,
   type FinishedChild,
   invokedIdsOf,
-  searchReferences,
+  objectsHeldBy,
   surplusChildren,
   withoutChildren,
 } from "./finished-children.js";
@@ -28,10 +28,8 @@ import { standInForRemoved } from "./removed-children.js";
 
 type Children = Readonly<Record<string, AnyActorRef | undefined>>;
 
-/** The search for references costs a spawn about this many values. A larger search serves several spawns. */
-const SEARCHED_PER_SPAWN = 256;
-/** The most finished children that may wait for such a search. */
-const WAITING_MAX = 64;
+/** A removal searches all contexts and rebuilds `children`, which takes several times as long as a spawn. */
+export const REMOVAL_BATCH = 32;
 
 /** Only a machine that has kept a finished child has one. */
 const pruners = new WeakMap<AnyActorRef, ChildPruner>();
@@ -65,8 +63,8 @@ class ChildPruner implements PruningParent {
   #endCount = 0;
   /** At least the number of finished children: the machine may have stopped some since they were last counted. */
   #finishedCount = 0;
-  /** The next search is due when the machine has more finished children than this. */
-  #finishedMax = FINISHED_CHILDREN_KEPT;
+  /** The next removal is due when the machine has more finished children than this. */
+  #finishedMax = FINISHED_CHILDREN_KEPT + REMOVAL_BATCH;
 
   constructor(actor: AnyActorRef, logic: AnyActorLogic) {
     this.#actor = actor;
@@ -81,12 +79,11 @@ class ChildPruner implements PruningParent {
   prune(before: Children, after: AnyMachineSnapshot): AnyMachineSnapshot {
     if (this.#finishedCount <= this.#finishedMax || !hasSpawned(before, after)) return after; // FCH1
     const finished = finishedChildrenOf(after);
-    const { held, searchedCount } = searchReferences(this.#runningSnapshots(after), this.#delayedEvents());
+    const held = objectsHeldBy(this.#runningSnapshots(after), this.#delayedEvents());
     const unreferenced = finished.filter(({ ref }) => !held.has(ref)); // FCH2
     const surplus = surplusChildren(after, unreferenced, FINISHED_CHILDREN_KEPT);
-    const waitingMax = Math.min(WAITING_MAX, Math.floor(searchedCount / SEARCHED_PER_SPAWN));
     this.#finishedCount = finished.length - surplus.length;
-    this.#finishedMax = Math.max(FINISHED_CHILDREN_KEPT, this.#finishedCount + waitingMax);
+    this.#finishedMax = Math.max(FINISHED_CHILDREN_KEPT, this.#finishedCount) + REMOVAL_BATCH;
     return surplus.length === 0 ? after : this.#remove(after, surplus);
   }
 

@@ -44,25 +44,17 @@ export function invokedIdsOf({ machine, value }: AnyMachineSnapshot): ReadonlySe
   );
 }
 
-export interface ReferenceSearch {
-  /** Each object that was reached, and so each actor that is referred to. */
-  readonly held: ReadonlySet<object>;
-  /** How many values were read. */
-  readonly searchedCount: number;
-}
-
-/** Searches the running actors' snapshots and the delayed events (FCH2). It calls no getter, and enters no instance. */
-export function searchReferences(snapshots: readonly unknown[], delayedEvents: readonly unknown[]): ReferenceSearch {
+/**
+ * Returns each object that the running actors' snapshots and the delayed events hold (FCH2). It calls no getter, and
+ * enters no class instance.
+ */
+export function objectsHeldBy(snapshots: readonly unknown[], delayedEvents: readonly unknown[]): ReadonlySet<object> {
   const fields = snapshots.flatMap((snapshot) => [propertyOf(snapshot, "context"), propertyOf(snapshot, "input")]);
   const held = new Set<object>([fields, delayedEvents]);
-  let searchedCount = 0;
   for (const value of held) {
-    for (const part of partsOf(value)) {
-      searchedCount++;
-      if (typeof part === "object" && part !== null) held.add(part);
-    }
+    for (const part of partsOf(value)) if (typeof part === "object" && part !== null) held.add(part);
   }
-  return { held, searchedCount };
+  return held;
 }
 
 export function withoutChildren(parent: AnyMachineSnapshot, removed: readonly FinishedChild[]): AnyMachineSnapshot {
