@@ -29,7 +29,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const { stepper, keys } = callee;
   const { key } = call;
   const isDuplicate = key !== undefined && (call.isDuplicate || keys.has(key));
-  const change: Change | ActorError = isDuplicate ? {} : changeFor(context, callee, call);
+  const change: Change | ActorError = isDuplicate ? {} : changeOrError(context, callee, call);
   // A duplicate is answered even after a failed event, but must not let the events behind it pass that one.
   call.hasFailed = change instanceof ActorError || call.after?.hasFailed === true;
   if (change instanceof ActorError)
@@ -59,6 +59,17 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     isHandled,
     done,
   });
+}
+
+/** An error in the handling of the step's failure must still answer the caller. */
+function changeOrError(context: ShardContext, callee: Callee, call: Call): Change | ActorError {
+  const { head } = callee.stepper;
+  try {
+    return changeFor(context, callee, call);
+  } catch (thrown) {
+    callee.stepper.reset(head);
+    return failureError(context.kind.name, callee.id, `the ${call.type}`, toFailure(thrown));
+  }
 }
 
 function changeFor(context: ShardContext, callee: Callee, call: Call): Change | ActorError {

@@ -10,7 +10,8 @@ import type { Streams } from "./streams/streams.js";
 import type { Tracing } from "./tracing.js";
 import type { WindDown } from "./invocations/wind-down.js";
 
-export interface ShardContext extends Surroundings, Pick<ShardOptions, "store" | "clock" | "random" | "logger"> {
+export interface ShardContext extends Surroundings, Pick<ShardOptions, "store" | "clock" | "random"> {
+  readonly logger: ShardOptions["logger"];
   readonly revealPayloads: boolean;
   readonly logCrashReports: boolean;
   readonly observer: ShardObserver;

@@ -11,11 +11,15 @@ import {
   createActor,
   type Snapshot,
 } from "xstate";
-import { type AbortCode, type AbortedPromise, abortPromise, withAbortReason } from "../../tree/statechart/abort.js";
-import { guardListenersOf, type ListenerOwner } from "../../tree/statechart/guarded-listeners.js";
-import { OWNER } from "../../tree/statechart/guarded-logic.js";
+import { toError } from "../../base/mishaps.js";
+import { type AbortCode, type AbortedPromise, abortPromise } from "../../tree/statechart/abort.js";
+import { withInvocationGuards } from "../../tree/statechart/guarded-invocation.js";
+import { guardInspectorsOf, guardListenersOf, type ListenerOwner } from "../../tree/statechart/guarded-listeners.js";
 import { surround } from "../../tree/statechart/host.js";
+import { asPlainData } from "../../tree/statechart/plain-context.js";
 import type { ListingSystem } from "../../tree/statechart/system-ids.js";
+import { OWNER } from "../../tree/statechart/system-owner.js";
+import { guardRelayOf, withType } from "../../tree/statechart/untyped-events.js";
 
 /** What is needed to start an invocation, as often as necessary. */
 export interface InvocationSpec {
@@ -70,7 +74,7 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
   const parent = createActor(
     listener((event, scope) => {
       if (event === STOP) scope.stopChild(actor);
-      else if (!isStopped && !isEndOf(spec.id, event)) options.report({ type: "event", event });
+      else if (!isStopped && !isEndOf(spec.id, event)) options.report({ type: "event", event: withType(event) });
     }),
   );
   Object.assign(parent.system, {
@@ -78,7 +82,7 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     getAll: () => (options.system() as ListingSystem).getAll?.(),
   });
   surround(parent.system, { node: options.node });
-  const actor: AnyActorRef = createActor(withAbortReason(spec.logic), {
+  const actor: AnyActorRef = createActor(withInvocationGuards(spec.logic), {
     id: spec.id,
     parent,
     snapshot: { ...spec.snapshot },
@@ -90,7 +94,10 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     const snapshot = actor.getSnapshot() as Snapshot<unknown>;
     if (isStopped || snapshot === last) return;
     last = snapshot;
-    options.report({ type: "snapshot", snapshot });
+    options.report({
+      type: "snapshot",
+      snapshot: snapshot.status === "error" ? withReadableError(snapshot) : snapshot,
+    });
   };
   const failed = (thrown: unknown): void => {
     last = undefined;
@@ -101,6 +108,8 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
   const owner: ListenerOwner = { listenerFailed: (thrown) => options.complain(thrown) };
   Reflect.set(parent.system, OWNER, owner);
   guardListenersOf(actor as AnyActor);
+  guardInspectorsOf(parent.system);
+  guardRelayOf(parent.system);
   actor.on("*", (event: AnyEventObject) => isStopped || options.emit(event));
   parent.subscribe({ error: (thrown) => options.complain(thrown) });
   parent.start();
@@ -119,8 +128,17 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
   };
 }
 
-function isEndOf(id: string, event: AnyEventObject | undefined): boolean {
-  const type = event?.type;
+/** The step copies the error. One that throws when it is read would fail that step, in place of reaching `onError`. */
+function withReadableError(snapshot: Snapshot<unknown> & { readonly status: "error" }): Snapshot<unknown> {
+  try {
+    asPlainData(snapshot.error);
+    return snapshot;
+  } catch {
+    return { ...snapshot, error: toError(snapshot.error) };
+  }
+}
+
+function isEndOf(id: string, { type }: AnyEventObject): boolean {
   return type === `xstate.done.actor.${id}` || type === `xstate.error.actor.${id}`;
 }
 

@@ -15,6 +15,11 @@ export class StepFailure extends Error {
     this.thrown = thrown;
   }
 
+  /** Unlike `instanceof`, this never throws, whatever the machine has thrown. */
+  static is(thrown: unknown): thrown is StepFailure {
+    return typeof thrown === "object" && thrown !== null && #crash in thrown;
+  }
+
   /** The transition of the top machine that has ended with `thrown`, if that is how the step failed. */
   get crash(): CrashCause | undefined {
     return this.#crash;

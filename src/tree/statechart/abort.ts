@@ -1,6 +1,8 @@
 /** Tells an invoked promise why it was stopped. XState aborts without a reason, so the promise gets another signal. */
 import { getEventListeners } from "node:events";
 import { type AnyActorLogic, fromPromise } from "xstate";
+import { guardListenersOfSignal } from "./guarded-listeners.js";
+import { haveSameOutline } from "./logic-outline.js";
 
 /** `STATE_EXITED`: the invocation is no longer wanted. `ACTOR_MOVED`: it will start again, later or elsewhere. */
 export type AbortCode = "STATE_EXITED" | "ACTOR_MOVED";
@@ -44,21 +46,10 @@ export function abortPromise(self: object, code: AbortCode): AbortedPromise | un
   return result && { result, wasListening };
 }
 
-/**
- * XState does not label its logic, so `start` is compared with that of `fromPromise`, which is the same in every supported
- * version. Logic that only resembles it must keep its own `start`.
- */
+/** The `start` of `fromPromise` is the same in every supported version. Logic that only resembles it must keep its own. */
 function isFromPromise({ config, start }: AnyActorLogic): boolean {
-  const source = String(start);
-  if (typeof config !== "function" || !source.includes("AbortController")) return false;
-  return outlineOf(source) === outlineOf(String(fromPromise(async () => {}).start));
-}
-
-/** Lists a function's property names and calls, which are the same in a minified copy of XState. */
-function outlineOf(source: string): string {
-  const code = source.replaceAll(/\/\/.*/g, "");
-  const parts = code.match(/\.\w+|(?<![\w$])(?!(?:if|return|function|start|AbortController)\b)[\w$]+\(/g) ?? [];
-  return parts.map((part) => (part.startsWith(".") ? part : "()")).join("");
+  if (typeof config !== "function" || !String(start).includes("AbortController")) return false;
+  return haveSameOutline(start, fromPromise(async () => {}).start);
 }
 
 function wrap(logic: AnyActorLogic): AnyActorLogic {
@@ -66,6 +57,7 @@ function wrap(logic: AnyActorLogic): AnyActorLogic {
   const { start } = fromPromise((args) => {
     const controller = new AbortController();
     controllers.set(args.self, controller);
+    guardListenersOfSignal(controller.signal, args.system);
     const result = Promise.resolve(create({ ...args, signal: controller.signal }));
     results.set(args.self, result);
     return result;

@@ -9,6 +9,7 @@ import { LinkedSet } from "../../base/linked-map.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
 import { setDelay } from "../../base/time/manual-clock.js";
 import { afterYield, mustYield } from "../../base/time/yielding.js";
+import { withType } from "./untyped-events.js";
 
 /** A delayed event that has not been delivered yet. */
 export interface PendingTimer {
@@ -42,7 +43,7 @@ export class ActorTimers {
     // oxlint-disable-next-line typescript/unbound-method -- it uses no `this`, and binding it takes memory
     const { schedule } = scheduler;
     scheduler.schedule = (source, target, event, delayMs, id) => {
-      this.#scheduling = event.type;
+      this.#scheduling = withType(event).type;
       schedule(source, target, event, delayMs, id);
     };
   }

@@ -1,12 +1,12 @@
 /**
  * Keeps an actor's listeners from ending the process. XState throws their errors again as uncaught exceptions, and does
- * the same with the actor's own error if a subscriber has no `error` callback.
+ * the same with the actor's own error if a subscriber has no `error` callback. So does Node.js for a signal's listener.
  *
- * All actors share the two methods that replace `on` and `subscribe`, because a replica may run tens of thousands.
+ * All actors and signals share the methods that replace theirs, because a replica may run tens of thousands.
  */
-import { type AnyActor, type Observer, type Subscription, toObserver } from "xstate";
+import { type AnyActor, type InspectionEvent, type Observer, type Subscription, toObserver } from "xstate";
 import { callUser } from "../../base/mishaps.js";
-import { OWNER } from "./guarded-logic.js";
+import { OWNER } from "./system-owner.js";
 
 /** What an actor's system must have under the key `OWNER`. */
 export interface ListenerOwner {
@@ -16,14 +16,37 @@ export interface ListenerOwner {
 interface XStateMethods {
   readonly on: (type: string, listener: Listener<never>) => Subscription;
   readonly subscribe: (observer: Observer<unknown>) => Subscription;
+  /** Older versions of XState lack it. */
+  readonly select?: (...args: unknown[]) => Selection;
+}
+
+interface Selection {
+  readonly subscribe: (observer: Observer<unknown> | Listener<unknown>) => Subscription;
 }
 
 type Listener<Value> = (value: Value) => unknown;
+type Inspect = (observer: Observer<InspectionEvent> | Listener<InspectionEvent>) => Subscription;
+type AbortListener = Parameters<AbortSignal["addEventListener"]>[1];
+type GuardedSignal = AbortSignal & { [SYSTEM]: object };
+
+const SYSTEM = Symbol("system");
+const abortGuards = new WeakMap<AbortListener, AbortListener>();
+
+/** Logs an error of the user's code that fails no actor. */
+export function reportListenerError(system: object, error: unknown): void {
+  (Reflect.get(system, OWNER) as ListenerOwner).listenerFailed(error);
+}
 
 /** Call it before the user's code can reach the actor. */
 export function guardListenersOf(actor: AnyActor): void {
   actor.on = on;
   actor.subscribe = subscribe;
+  guardSelectionsOf(actor);
+}
+
+/** XState drops the promise of a selection's listener, so a guard of `subscribe` cannot see its rejection. */
+export function guardSelectionsOf(actor: AnyActor): void {
+  if (xstateMethodsOf(actor).select !== undefined) Reflect.set(actor, "select", select);
 }
 
 /** Adds one of the library's own observers, which saves the guard's memory. */
@@ -32,22 +55,29 @@ export function subscribeUnguarded(actor: AnyActor, observer: Observer<unknown>)
 }
 
 function on(this: AnyActor, type: string, listener: Listener<never>): Subscription {
-  return xstateMethodsOf(this).on.call(this, type, guarded(this, listener));
+  return xstateMethodsOf(this).on.call(this, type, guarded(this.system, listener));
 }
 
 function subscribe(this: AnyActor, ...handlers: Parameters<typeof toObserver<unknown>>): Subscription {
   const { next, error, complete } = toObserver(...handlers);
   return subscribeUnguarded(this, {
-    next: guarded(this, next),
-    error: guarded(this, error),
-    complete: guarded<void>(this, complete),
+    next: guarded(this.system, next),
+    error: guarded(this.system, error),
+    complete: guarded<void>(this.system, complete),
   });
 }
 
-function guarded<Value>({ system }: AnyActor, listener: Listener<Value> | undefined): Listener<Value> {
+function select(this: AnyActor, ...args: unknown[]): Selection {
+  const selection = xstateMethodsOf(this).select?.apply(this, args) as Selection;
+  return {
+    ...selection,
+    subscribe: (observer) => selection.subscribe(guarded(this.system, toObserver(observer).next)),
+  };
+}
+
+function guarded<Value>(system: object, listener: Listener<Value> | undefined): Listener<Value> {
   if (listener === undefined) return ignore;
-  const owner = Reflect.get(system, OWNER) as ListenerOwner;
-  const complain = (error: unknown): void => owner.listenerFailed(error);
+  const complain = (error: unknown): void => reportListenerError(system, error);
   return (value) => callUser(listener, value, complain);
 }
 
@@ -55,4 +85,45 @@ function ignore(): void {}
 
 function xstateMethodsOf(actor: AnyActor): XStateMethods {
   return Object.getPrototypeOf(actor) as XStateMethods;
+}
+
+// Inspectors
+
+/** Guards the observers that `system.inspect` adds from now on. */
+export function guardInspectorsOf(system: AnyActor["system"]): void {
+  system.inspect = inspect.bind(system, system.inspect);
+}
+
+function inspect(this: object, add: Inspect, observer: Parameters<Inspect>[0]): Subscription {
+  return add(guarded(this, toObserver(observer).next));
+}
+
+// Signals
+
+/** Call it before an invoked promise gets the signal. */
+export function guardListenersOfSignal(signal: AbortSignal, system: object): void {
+  Object.assign(signal, { [SYSTEM]: system, addEventListener, removeEventListener });
+}
+
+function addEventListener(this: AbortSignal, type: string, listener: AbortListener, options?: object): void {
+  AbortSignal.prototype.addEventListener.call(this, type, abortGuardOf(listener), options);
+}
+
+function removeEventListener(this: AbortSignal, type: string, listener: AbortListener, options?: object): void {
+  AbortSignal.prototype.removeEventListener.call(this, type, abortGuards.get(listener) ?? listener, options);
+}
+
+/** One listener has one guard, so that it is added once and can be removed. A value that is no listener is left to Node.js. */
+function abortGuardOf(listener: AbortListener): AbortListener {
+  if (Object(listener) !== listener) return listener;
+  const guard = abortGuards.get(listener) ?? newAbortGuard(listener);
+  abortGuards.set(listener, guard);
+  return guard;
+}
+
+function newAbortGuard(listener: AbortListener): AbortListener {
+  return function (this: GuardedSignal, event: Event): void {
+    const call = typeof listener === "function" ? listener.bind(this) : (given: Event) => listener.handleEvent(given);
+    guarded(this[SYSTEM], call)(event);
+  };
 }

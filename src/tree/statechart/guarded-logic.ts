@@ -14,9 +14,11 @@ import type {
 import { propertyOf } from "../../base/mishaps.js";
 import type { Clock } from "../../base/time/clock.js";
 import { isManual } from "../../base/time/manual-clock.js";
-import { isPromiseLogic, withAbortReason } from "./abort.js";
+import { isPromiseLogic } from "./abort.js";
 import { isMachine } from "./describe.js";
+import { withInvocationGuards } from "./guarded-invocation.js";
 import { startAsWork } from "./promise-work.js";
+import { OWNER } from "./system-owner.js";
 
 export type AnySnapshot = Snapshot<unknown>;
 
@@ -27,15 +29,12 @@ export interface SystemOwner {
   guardAction(actor: AnyActorRef, action: ExecutableActionObject): ExecutableActionObject;
 }
 
-/** The key under which an actor system has its owner. */
-export const OWNER = Symbol("owner");
-
 const guardedLogics = new WeakMap<AnyActorLogic, AnyActorLogic>();
 
 /** Call it before the actor's first step. On a test's manual clock, the time stands still while a promise works. */
 export function guardLogicOf(actor: AnyActor, clock: Clock): void {
   const own = actor.logic as AnyActorLogic;
-  const guarded = guardedLogics.get(own) ?? guard(withAbortReason(own));
+  const guarded = guardedLogics.get(own) ?? guard(withInvocationGuards(own));
   guardedLogics.set(own, guarded);
   const holdsDate = isManual(clock) && isPromiseLogic(own);
   actor.logic = holdsDate ? overridden(guarded, { start: startAsWork(clock, actor, guarded) }) : guarded;

@@ -6,6 +6,7 @@ import type {
   AnyTransitionDefinition,
   ExecutableActionObject,
 } from "xstate";
+import { UNTYPED_EVENT } from "../protocol/machine-events.js";
 import { type CrashCause, sendsNoEvent } from "./crash-cause.js";
 import { hasEffect } from "./has-effect.js";
 import type { HeldStep, Step } from "./held-step.js";
@@ -30,6 +31,8 @@ export class RootStep {
     this.isOwn = caller === undefined;
     this.sender = caller?.sender ?? null;
     this.held = caller?.held ?? null;
+    // The machine has no step for what was sent, so a replay could not repeat the crash.
+    if (event.type === UNTYPED_EVENT) this.blame("other");
   }
 
   /** Returns the next snapshot, or `before` if the step is rejected. */

@@ -1,6 +1,6 @@
 /** What callers see of a user's machine, and the functions that read a state value. Shared by nodes and durable actors. */
 import type { AnyMachineSnapshot, AnyStateMachine, ContextFrom, OutputFrom, SnapshotFrom, StateValue } from "xstate";
-import { isReservedType, ROUTE_EVENT } from "../protocol/machine-events.js";
+import { isReservedType, ROUTE_EVENT, UNTYPED_EVENT } from "../protocol/machine-events.js";
 
 /** Of the `machineState` in a row of the tree view. */
 export const STATE_LENGTH_MAX = 100;
@@ -76,7 +76,7 @@ export function callersCanCause(descriptor: string, events: readonly string[]): 
 /** Returns why callers may not send this event, or null if they may. */
 export function eventProblem(event: unknown): string | null {
   const type: unknown = typeof event === "object" && event !== null && "type" in event ? event.type : undefined;
-  if (typeof type !== "string" || type === "")
+  if (typeof type !== "string" || type === "" || type === UNTYPED_EVENT)
     return 'an event must be an object with a type, such as { type: "start" }';
   if (isReservedType(type))
     return 'event types that begin with "xstate." are reserved for XState, except "xstate.route"';

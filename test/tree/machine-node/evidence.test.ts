@@ -157,7 +157,7 @@ describe("a crash's evidence", () => {
     const { read, send, absent } = await shop({ children: [{ id: "till", machine }], supervision: STAYS_DOWN });
     await send("go").catch(() => {});
     await absent();
-    expect((await read()).lastCrash).toMatchObject({ event: "undefined", state: "b" });
+    expect((await read()).lastCrash).toMatchObject({ event: "xstate.untyped", state: "b" });
   });
 
   it("answers only a question that asks for it", async () => {

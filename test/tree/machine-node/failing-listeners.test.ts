@@ -1,6 +1,6 @@
 /** A listener or a subscriber of a machine's actor fails. Vitest fails the run for any uncaught error. */
 import { describe, expect, it } from "vitest";
-import { type AnyActorRef, type AnyStateMachine, createMachine, emit, fromCallback } from "xstate";
+import { type AnyActorRef, type AnyStateMachine, createEmptyActor, createMachine, emit, fromCallback } from "xstate";
 import { actorKind, actors } from "../../../src/actors.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind } from "../../../src/app.js";
@@ -83,6 +83,19 @@ describe.each(["supervised", "live", "durable"] as const)("a %s machine", (kind)
       await send("ring");
       expect(errors()).toContain("socket closed");
       expect(await send("close")).toMatchObject({ value: "shut" });
+    });
+
+    it.runIf("select" in createEmptyActor())("at a selection logs the error", async () => {
+      const { send, errors } = await started(kind, (self) => self.select(({ value }) => value).subscribe(fail));
+      await send("ring");
+      expect(errors()).toContain("socket closed");
+    });
+
+    it("at an inspection event logs the error, and goes on", async () => {
+      const { send, errors } = await started(kind, (self) => self.system.inspect(fail));
+      await send("ring");
+      expect(await send("close")).toMatchObject({ value: "shut" });
+      expect(errors()).toContain("socket closed");
     });
 
     it("at its end logs the error", async () => {

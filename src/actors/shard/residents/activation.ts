@@ -1,6 +1,7 @@
 /** Brings a stored actor into memory: `migrate`, the check against the machine, and the restore. It has no effects. */
 import type { AnyEventObject } from "xstate";
 import { compareVersions } from "../../../../machines/actors/versions.js";
+import type { Logger } from "../../../base/logging/logger.js";
 import { textOf } from "../../../base/mishaps.js";
 import { DurableActor, type StepResult, toFailure } from "../../statechart/durable-actor.js";
 import type { Effect } from "../../statechart/durable-logic.js";
@@ -23,6 +24,8 @@ export interface Surroundings {
   /** The limit for a snapshot. */
   readonly bytesMax: number;
   readonly node?: object | undefined;
+  /** A dry run has none, because it calls no listener. */
+  readonly logger?: Logger;
   sendLocal(id: string, incarnation: string, path: ActorPath, event: AnyEventObject): void;
 }
 
@@ -73,6 +76,7 @@ export function newActor(around: Surroundings, id: string, incarnation: string, 
     publisher,
     node: around.node,
     send: (path, event) => around.sendLocal(id, incarnation, path, event),
+    logger: around.logger,
   });
 }
 

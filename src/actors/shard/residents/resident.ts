@@ -3,8 +3,7 @@ import type { AnyEventObject } from "xstate";
 import { handoffOf } from "../../../../machines/actors/progress.js";
 import { boundToContext, runDetached } from "../../../base/async-context.js";
 import { ActorError } from "../../../base/errors.js";
-import { callUser, toError } from "../../../base/mishaps.js";
-import { crashLine } from "../../../tree/crash/crash-text.js";
+import { callUser } from "../../../base/mishaps.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";
 import type { InvocationSpec } from "../../statechart/invocation.js";
@@ -19,6 +18,7 @@ import { takeFilteredCall } from "../filtered-calls.js";
 import type { HandoffResult } from "../handoffs/handoff-port.js";
 import { resumedHandoffs, takeHandoff } from "../handoffs/handoff-steps.js";
 import type { Handoffs } from "../handoffs/handoffs.js";
+import { logFailedAction } from "../../statechart/failed-actions.js";
 import { Inbox } from "./inbox.js";
 import { withoutOwnMarks, withRestartsMarked } from "../invocations/crash-marks.js";
 import { Invocations } from "../invocations/invocations.js";
@@ -518,7 +518,11 @@ export class Resident implements StepOwner, Callee {
 
   #runAll(effects: readonly Effect[], emitted: AnyEventObject[], meta: Meta | null): void {
     for (const effect of effects) {
-      if (effect.type !== "notify" || effect.handle.isObserved) this.#run(effect, emitted, meta);
+      try {
+        if (effect.type !== "notify" || effect.handle.isObserved) this.#run(effect, emitted, meta);
+      } catch (thrown) {
+        this.#complain(effect.type, thrown);
+      }
     }
   }
 
@@ -567,8 +571,7 @@ export class Resident implements StepOwner, Callee {
 
   #complain(action: string, thrown: unknown): void {
     const { kind, logger } = this.#context;
-    const fields = { event: "actor.actionFailed", kind: kind.name, id: this.id, action, err: toError(thrown) };
-    logger.error(...crashLine(fields, "an action failed after its step was committed", thrown));
+    logFailedAction(logger, { kind: kind.name, id: this.id }, action, thrown);
   }
 }
 

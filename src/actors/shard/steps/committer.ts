@@ -7,7 +7,7 @@
  */
 import { runDetached } from "../../../base/async-context.js";
 import { sleep } from "../../../base/async/sleep.js";
-import { shortened, textOf } from "../../../base/mishaps.js";
+import { shortened, surface, textOf } from "../../../base/mishaps.js";
 import type { ActorKey, WriteFailure } from "../../state/state.js";
 import { type ShardContext, STORAGE_RETRY_DELAYS_MS, wholeNowMs } from "../context.js";
 import { deletionKey } from "./deletion-key.js";
@@ -151,7 +151,7 @@ export class Committer {
         return this.#finishLater(steps.slice(steps.indexOf(step)));
       mayYield = step.isJoined !== true;
       runDetached(() => step.owner?.committed(step)); // CM2
-      step.done?.();
+      this.#complete(step);
       for (const { id, reason } of step.deadLetters ?? []) {
         const text = shortened(`a message for the actor ${shortened(id, 100)} became a dead letter: ${reason}`);
         logger.warn({ event: "actor.deadLetter", kind: kind.name, id }, text);
@@ -159,6 +159,16 @@ export class Committer {
       }
     }
     return undefined;
+  }
+
+  /** What follows one actor's step must not end the shard of the others. */
+  #complete(step: Step): void {
+    try {
+      step.done?.();
+    } catch (thrown) {
+      surface(thrown, `the end of a step of the actor kind ${this.#context.kind.name}`);
+      if (isCall(step.input)) step.input.reject(thrown);
+    }
   }
 
   async #finishLater(steps: Step[]): Promise<void> {

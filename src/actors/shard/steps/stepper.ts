@@ -4,11 +4,12 @@
  * SP1. A step that fails leaves the record as it was: the machine is dropped, and restored from that record.
  * SP2. A timer leaves the record in the step that it causes, and so does a message.
  * SP3. Timers that are due fire before the next input is applied. `timeline.ts` puts posts and results among them.
+ * SP4. An error in the handling of a step or of its failure pauses this actor, and still settles the input.
  */
 import type { AnyEventObject, StateValue } from "xstate";
 import { HEALTHY_MS, isInvoked, MESSAGE_SERIAL, restartAtMs, retryOf } from "../../../../machines/actors/progress.js";
 import { runDetached } from "../../../base/async-context.js";
-import { shortened } from "../../../base/mishaps.js";
+import { shortened, surface } from "../../../base/mishaps.js";
 import { isMeta } from "../../../tree/protocol/fields.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
 import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
@@ -113,6 +114,14 @@ export class Stepper {
    * Loads the machine, and does what is due (SP3), up to a `gap`. With `offered`, it does only what precedes that result.
    */
   advance(offered?: HandoffResult): void {
+    try {
+      this.#advance(offered);
+    } catch (thrown) {
+      this.#giveUp("timer", thrown);
+    }
+  }
+
+  #advance(offered: HandoffResult | undefined): void {
     this.gap = null;
     if (this.#head === null) return;
     this.#activate(true);
@@ -255,6 +264,14 @@ export class Stepper {
 
   /** Applies what an invocation reports, unless its state was left or its run was given up. */
   report(input: Extract<Input, { type: "report" }>): void {
+    try {
+      this.#report(input);
+    } catch (thrown) {
+      this.#giveUp("invocation", thrown, input);
+    }
+  }
+
+  #report(input: Extract<Input, { type: "report" }>): void {
     const { incarnation, serial, report, endedAtMs, meta, isOverrun = false } = input;
     const head = this.#head;
     // The step is added even so: if the steps before it are rolled back, the report may count after all.
@@ -344,6 +361,17 @@ export class Stepper {
     if (head.pause?.reason === reason) return;
     const pause = { cause: "snapshot", reason, atMs: wholeNowMs(this.#context), error: null, serial: 0 } as const;
     this.add(this.#pausing({ ...head, pause }));
+  }
+
+  /** SP4. It reads nothing that the machine has produced, because that may be what has thrown. */
+  #giveUp(cause: Failing["cause"], thrown: unknown, input?: Input): void {
+    const head = this.#head;
+    this.#actor = null;
+    if (head === null || head.isDone || head.pause !== null) return this.add({ input, done: () => surface(thrown) });
+    const failure = toFailure(thrown);
+    const reason = shortened(`a step could not be completed: ${failure.message}`);
+    const record = { ...head, pause: { cause, reason, atMs: wholeNowMs(this.#context), error: null, serial: 0 } };
+    this.add({ input, record, done: () => reportPause(this.#context, record, failure) });
   }
 
   #pausing(paused: ActorRecord, meta?: Meta, failure?: StepFailure): Change {
