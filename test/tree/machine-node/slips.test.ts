@@ -118,30 +118,30 @@ function siblingOf(onStart: () => void): AnyStateMachine {
   return createMachine({ initial: "waiting", on: { upload: ".uploading" }, states }).provide({ actors: { upload } });
 }
 
-async function expectIsolated(kind: keyof typeof KINDS, slip: Slip, tools: object): Promise<void> {
-  const expected = (kind === "durable" ? slip.durable : undefined) ?? slip.insteadOfExit ?? (await inPlainXState(slip));
-  const [made, kit, onUpload] = [await tree({ host: tools }), kitOf(), vi.fn()];
-  const [machine, sibling] = await KINDS[kind]({ ...made, tools }, parentOf(slip, kit), siblingOf(onUpload));
-  await sibling.send("upload");
-
-  const outcome = await outcomeOf(machine, async () => {
-    kit.runDue();
-    await made.world.run(PAUSE_MS);
-  });
-  await sibling.send("finish");
-
-  expect(outcome).toBe(expected);
-  expect([await sibling.state(), onUpload.mock.calls.length]).toEqual(["finished", 1]);
-  const hasCleanup = String(slip.child).includes("kit.cleanup");
-  if (hasCleanup && outcome !== "failed") expect(kit.cleanup).toHaveBeenCalledOnce();
-}
-
-const rows = SLIPS.map((slip) => [slip.name, slip] as const);
+const rows = SLIPS.flatMap((slip) => {
+  const row = [slip.name, slip, {}] as const;
+  return /null|without a type|proxy/.test(slip.name)
+    ? [row, [`${slip.name}, beside its tools`, slip, TOOLS] as const]
+    : [row];
+});
 
 describe.each(["supervised", "live", "durable"] as const)("in a %s machine", (kind) => {
-  it.each(rows)("%s", (_, slip) => expectIsolated(kind, slip, {}));
+  it.each(rows)("%s", async (_, slip, tools) => {
+    const expected =
+      (kind === "durable" ? slip.durable : undefined) ?? slip.insteadOfExit ?? (await inPlainXState(slip));
+    const [made, kit, onUpload] = [await tree({ host: tools }), kitOf(), vi.fn()];
+    const [machine, sibling] = await KINDS[kind]({ ...made, tools }, parentOf(slip, kit), siblingOf(onUpload));
+    await sibling.send("upload");
 
-  it.each(rows.filter(([name]) => /null|without a type|proxy/.test(name)))("%s, beside its tools", (_, slip) =>
-    expectIsolated(kind, slip, TOOLS),
-  );
+    const outcome = await outcomeOf(machine, async () => {
+      kit.runDue();
+      await made.world.run(PAUSE_MS);
+    });
+    await sibling.send("finish");
+
+    expect(outcome).toBe(expected);
+    expect([await sibling.state(), onUpload.mock.calls.length]).toEqual(["finished", 1]);
+    const hasCleanup = String(slip.child).includes("kit.cleanup");
+    if (hasCleanup && outcome !== "failed") expect(kit.cleanup).toHaveBeenCalledOnce();
+  });
 });
