@@ -1,4 +1,5 @@
 /** Events as they happen, for `for await`: kept from the moment of the call on, up to a bound. */
+import { heldBytes } from "./held-bytes.js";
 import { LinkedSet } from "./linked-map.js";
 
 /** Events that a slow consumer can fall behind before the oldest are dropped. */
@@ -37,6 +38,12 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     this.#buffer.add({ event, bytes });
     if (this.#buffer.size > this.#limits.countMax) this.#take();
     while (this.#bytes > this.#limits.bytesMax && this.#buffer.size > 1) this.#take();
+  }
+
+  /** As `push`, for decoded data, which may take many times its encoded size. It is measured only if it has to wait. */
+  pushDecoded(event: T): void {
+    const { bytesMax } = this.#limits;
+    this.push(event, this.#readers.length > 0 ? 0 : Math.min(heldBytes(event, { bytesMax }), bytesMax));
   }
 
   /** No more events come; what is kept can still be read. */

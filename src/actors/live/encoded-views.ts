@@ -3,7 +3,7 @@ import { UnsupportedPayloadError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { encodeKept } from "../../tree/protocol/payload.js";
-import { asPlainData } from "../../tree/statechart/plain-context.js";
+import { encodePlainView } from "../../tree/statechart/view-encoding.js";
 import type { MachineView } from "../../tree/statechart/view.js";
 import type { LiveActor } from "./live-actor.js";
 import { failed, liveError, type Result } from "./messages.js";
@@ -26,7 +26,7 @@ export function bytesOf(result: Result | null): number {
 /** An error has the outcome `unknown`, because an event that led to the view has been applied. */
 export function encodeView(actor: LiveActor, view: MachineView, bytesMax: number): Result {
   try {
-    const bytes = encodeKept(asPlainData(actor.publicView(view)), "view");
+    const bytes = encodePlainView(actor.publicView(view));
     if (bytes.length <= bytesMax) return { view: bytes };
     const reason = `its view takes ${bytes.length} bytes, and at most ${bytesMax} can be sent; ${REMEDY}`;
     return failed(liveError(actor, "ACTOR_TOO_LARGE", reason, "unknown"));
@@ -34,6 +34,11 @@ export function encodeView(actor: LiveActor, view: MachineView, bytesMax: number
     const reason = `its view cannot be sent (${textOf(error)}); ${REMEDY}`;
     return failed(liveError(actor, "ACTOR_NOT_STORABLE", reason, "unknown"));
   }
+}
+
+/** Returns a result that may wait for a watcher. Its bytes are a copy, which keeps no larger buffer alive. */
+export function detachedResult(result: Result | null): Result | null {
+  return result !== null && "view" in result ? { ...result, view: new Uint8Array(result.view) } : result;
 }
 
 /** Encodes what a caller has passed. @throws ActorError */

@@ -2,7 +2,7 @@
 import { unlessAborted, whenAborted } from "../../base/async/abort.js";
 import type { LiveRoute } from "../directory/live-protocol.js";
 import { type LiveClient, mayPass } from "./client.js";
-import { encodeView, roomBytesOf } from "./encoded-views.js";
+import { detachedResult, encodeView, roomBytesOf } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
 import type { LocalActors } from "./local-actors.js";
 import { type Address, keyOf, type Result } from "./messages.js";
@@ -55,7 +55,10 @@ export class LiveWatches {
   #followHere(actor: LiveActor, report: Report, signal: AbortSignal): Promise<void> {
     const { core } = this.#client;
     const reportView = (): void =>
-      report(`${core.boot}.${actor.serial}.${actor.steps}`, encodeView(actor, actor.view, roomBytesOf(core)));
+      report(
+        `${core.boot}.${actor.serial}.${actor.steps}`,
+        detachedResult(encodeView(actor, actor.view, roomBytesOf(core))),
+      );
     return waitFor(signal, (end) => {
       const forget = actor.listen((view) => (view === null ? end() : reportView()));
       reportView();

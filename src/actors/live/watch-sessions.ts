@@ -6,7 +6,7 @@ import { LinkedSet } from "../../base/linked-map.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { MachineView } from "../../tree/statechart/view.js";
 import { AnswerLimit } from "./answer-limit.js";
-import { bytesOf, encodeView, roomBytesOf } from "./encoded-views.js";
+import { bytesOf, detachedResult, encodeView, roomBytesOf } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
 import { BACKLOG_MIN_BYTES, memoryOf } from "./live-memory.js";
 import type { PollRequest, Result, WatchedChange, WatchRequest } from "./messages.js";
@@ -54,7 +54,7 @@ export class WatchSessions {
     return this.subscribe(request, (emit) => {
       const listener = (view: MachineView | null): void => {
         if (view === null) this.#sessions.get(request.session)?.watchers.delete(request.watcher);
-        emit(view && encodeView(actor, view, roomBytesOf(this.#core)), actor.steps);
+        emit(view && detachedResult(encodeView(actor, view, roomBytesOf(this.#core))), actor.steps);
       };
       listener(actor.view);
       return actor.listen(listener);

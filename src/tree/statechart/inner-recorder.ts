@@ -3,7 +3,7 @@
  * It listens to the actor's system from `follow` until `close`, so an actor without a recorder pays nothing.
  *
  * INR1. It keeps a bounded number of machines, and of steps of each. Ended machines make room for new ones.
- * INR2. It keeps an event's data and a context only with `keepsPayloads`.
+ * INR2. It keeps an event's data and a context only with `keepsPayloads`, and those of old steps within one budget.
  * INR3. It changes nothing in the actors. A machine of a rejected step never starts, and so is not recorded.
  */
 import type {
@@ -22,6 +22,7 @@ import { isReservedType } from "../protocol/machine-events.js";
 import { isMachine } from "./describe.js";
 import { hasEffect } from "./has-effect.js";
 import { type Mail, Mailboxes } from "./mailboxes.js";
+import { PayloadBudget } from "./payload-budget.js";
 import type { PlainActor } from "./plain-actor.js";
 import { recordedType, type StepRecord } from "./step-record.js";
 import type { PartialSnapshot } from "./view.js";
@@ -39,8 +40,8 @@ interface InnerRecorderOptions {
 
 export interface InnerStep {
   readonly record: StepRecord;
-  /** The machine's own objects. */
-  readonly payloads: { readonly event: AnyEventObject; readonly context: unknown } | null;
+  /** The machine's own objects. Null if they are not kept, or no longer. */
+  payloads: { readonly event: AnyEventObject; readonly context: unknown } | null;
 }
 
 /** One actor, from its start or from the start of the recording. */
@@ -80,6 +81,7 @@ export class InnerRecorder {
   readonly #ids = new WeakMap<object, string>();
   /** The inner machines that have caused the outermost machine's latest steps, by step number. */
   readonly #sources = new Map<number, string>();
+  readonly #budget = new PayloadBudget<InnerStep>(forgetPayloads);
   #root: AnyActorRef | null = null;
   #inspection: Subscription | null = null;
 
@@ -109,6 +111,7 @@ export class InnerRecorder {
 
   forget(run: InnerRun): void {
     this.runs.delete(run);
+    for (const step of run.steps) this.#budget.delete(step);
     if (!run.isRead) this.omitted++;
   }
 
@@ -205,8 +208,7 @@ export class InnerRecorder {
     };
     // The input is in `xstate.init`, and operators do not see that of the outermost machine either.
     const event = type === "xstate.init" ? { type } : mail.event;
-    run.steps.push({ record, payloads: keepsPayloads ? { event, context } : null }); // INR2
-    if (run.steps.length > INNER_STEPS_MAX) run.steps.shift();
+    this.#keep(run, { record, payloads: keepsPayloads ? { event, context } : null }); // INR2
     run.isRead = false;
     running.snapshot = snapshot;
     running.isHandled = null;
@@ -214,6 +216,20 @@ export class InnerRecorder {
     run.endedAtMs = clock.now();
     this.#running.delete(actor);
   }
+
+  /** The latest context of a running machine is alive anyway, so it is not counted. */
+  #keep({ steps }: InnerRun, step: InnerStep): void {
+    const previous = steps.at(-1);
+    steps.push(step);
+    if (steps.length > INNER_STEPS_MAX) this.#budget.delete(steps.shift() as InnerStep);
+    if (step.payloads === null) return;
+    if (previous !== undefined) this.#budget.add(previous, previous.payloads, step.payloads);
+    if (step.record.status !== "active") this.#budget.add(step, step.payloads);
+  }
+}
+
+function forgetPayloads(step: InnerStep): void {
+  step.payloads = null;
 }
 
 function idOf({ id, _parent: parent }: AnyActorRef): string {

@@ -165,13 +165,13 @@ describe("the recent steps", () => {
   }
 
   test("are the latest ones, each with its own state, context and time", () => {
-    const steps = stepsAfter(5, false);
+    const steps = stepsAfter(5, true);
     expect(steps.after(0).map(({ number, atMs, view }) => [number, atMs, view.value, view.context])).toEqual([
       [3, 3_000, { on: "low" }, { n: 3 }],
       [4, 4_000, { on: "high" }, { n: 4 }],
       [5, 5_000, { on: "high" }, { n: 5 }],
     ]);
-    expect([steps.leaving?.number, steps.after(4).length, steps.after(9).length]).toEqual([3, 1, 0]);
+    expect([steps.after(4).length, steps.after(9).length]).toEqual([1, 0]);
   });
 
   test("have an event's data only if operators may see it", () => {

@@ -29,10 +29,10 @@ class Changes extends FailableIterator<ActorChange> {
   /** `isFailure` tells whether the reason for which the deadline has ended is to be thrown. */
   constructor({ router, watches, id }: Followed, deadline: Deadline, isFailure: (reason: unknown) => boolean) {
     super(router, id);
-    const changed = (change: ActorChange | null, bytes?: number): void => {
+    const changed = (change: ActorChange | null): void => {
       if (change === null) return this.#hasChanged ? this.stream.end() : this.fail(notFound(router.kind, id, false));
       this.#hasChanged = true;
-      this.stream.push(change, bytes);
+      this.stream.pushDecoded(change);
       if (change.status === "done") this.stream.end();
     };
     const stop = deadline.isOver ? null : watches.add({ id, changed, failed: (error) => this.fail(error) });

@@ -1,5 +1,5 @@
 /** What a replica's feed tells the other replicas that use rooms. Each item is one change of a watch session. */
-import { decodePayload, encodeKept } from "../../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
 import type { Result } from "../messages.js";
 
 export { ROOMS_KIND } from "../../directory/live-protocol.js";
@@ -29,8 +29,9 @@ export type FeedItem =
 
 const FIELD_NAMES_BYTES = 64;
 
+/** An item may wait for a follower, so its bytes are a copy that keeps no larger buffer alive. */
 export function encodeItem(item: FeedItem): Result {
-  return { view: encodeKept(item, "item") };
+  return { view: new Uint8Array(encodePayload(item, "item")) };
 }
 
 export function decodeItem(bytes: Uint8Array): FeedItem {

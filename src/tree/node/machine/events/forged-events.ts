@@ -7,7 +7,7 @@ import { CONFINED } from "../../../protocol/machine-events.js";
 import type { Meta } from "../../../protocol/messages.js";
 import type { NodeCore } from "../../core/core.js";
 import { reportRejection } from "../../core/rejected-children.js";
-import { machineFailure } from "../views/history.js";
+import { machineFailure } from "../views/failures.js";
 
 /** What `nodeChildren`, `nodeDocument` and `nodeState` send. */
 const NODE_EVENT_TYPES: ReadonlySet<string> = new Set([

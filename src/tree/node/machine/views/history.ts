@@ -1,25 +1,15 @@
 /**
- * The recent steps of a node's machine, and the callers that wait for the next one. The host calls `add`; the built-in
- * operations call `follow` and `detail`.
+ * The recent steps of a node's machine, and what callers and operators read of them. The host calls `add`; the built-in
+ * operations call `detail`, and `follow` of its `watchers`.
  *
- * MHI1. A watcher gets every change in order, unless it stops asking or falls behind by more than the backlog holds.
- * MHI2. Operators get contexts and event data only from a node with `revealPayloads`.
+ * MHI1. Operators get contexts and event data only from a node with `revealPayloads`.
  */
-import { whenAborted } from "../../../../base/async/abort.js";
-import { InvalidOptionError, type MachineErrorCode, PayloadTooLargeError } from "../../../../base/errors.js";
-import { LinkedMap } from "../../../../base/linked-map.js";
-import { isThrownData, textOf } from "../../../../base/mishaps.js";
-import { delayOrNone, list, record } from "../../../../base/option-checks.js";
-import { redactSecrets } from "../../../../base/secrets.js";
+import { record } from "../../../../base/option-checks.js";
 import { EARLIER_STEPS_MAX } from "../../../crash/crash-report.js";
 import { sendableText } from "../../../protocol/fields.js";
-import { copyIfSmall } from "../../../protocol/payload-copy.js";
-import { encodePayload } from "../../../protocol/payload.js";
-import { toStoredError } from "../../../protocol/stored-error.js";
 import type { CrashCause } from "../../../statechart/crash-cause.js";
 import { describeMachine } from "../../../statechart/describe.js";
 import type { PlainActor, PlainStep } from "../../../statechart/plain-actor.js";
-import { asPlainData } from "../../../statechart/plain-context.js";
 import { recordedRefusal } from "../../../statechart/refusing-guards.js";
 import { revealedData, revealedFields } from "../../../statechart/revealed-data.js";
 import { recordedMarks } from "../../../statechart/step-marks.js";
@@ -27,8 +17,7 @@ import { recordedType, type StepRecord } from "../../../statechart/step-record.j
 import { activeStates, innermostStates, type MachineView } from "../../../statechart/view.js";
 import type { NodeCore } from "../../core/core.js";
 import { fitting, fittingLast } from "../../operating/fitting.js";
-import { HandlerError } from "../../options/handler-error.js";
-import { Backlog } from "./backlog.js";
+import type { HandlerError } from "../../options/handler-error.js";
 import { withCrashes } from "./crash-answers.js";
 import {
   type CrashFields,
@@ -37,58 +26,23 @@ import {
   recordCrash,
   type RecordedCrash,
 } from "./crash-reports.js";
+import { rejectionFailure, sendableBytes } from "./failures.js";
 import { IgnoredSteps } from "./ignored-steps.js";
 import { answerInner, type InnerAnswer, innerSourceOf } from "./inner-machines.js";
-import type { DetailQuestion, FollowAnswer, FollowQuestion, MachineDetail, StepCursor } from "./operations.js";
+import type { DetailQuestion, MachineDetail } from "./operations.js";
 import type { ResolvedMachine } from "../options.js";
-import { RecentSteps, type Step } from "./recent-steps.js";
+import { FIRST_CONTEXTS_MS, RecentSteps, type Step } from "./recent-steps.js";
+import { encodeView, roomBytesOf } from "./sendable-views.js";
+import { Watchers } from "./watchers.js";
 
-/** How long a watcher may take between an answer and its next question before it counts as gone, in milliseconds. */
-const WATCHER_GAP_MS = 1_000;
-/** Room for what surrounds the views in an answer. */
-const ENVELOPE_BYTES = 128;
-/** The caller passes a whole answer to its reader at once, so it must be well below what a reader may fall behind. */
-const ANSWER_VIEWS_MAX = 256;
-/** Plain JSON up to this size is known to be sendable without encoding it. */
-const SMALL_VIEW_BYTES = 4_096;
+/** Fewer bytes of first contexts are not worth a timer, and stay until the next step. */
+const UNTIMED_BYTES_MAX = 16_384;
 const REVEALED_BYTES_MAX = 16_384;
 const TIMERS_MAX = 100;
-const REMEDY = "select what callers see with machineOptions.publicContext";
-
-/** The open questions that wait for the same states, or for any change. */
-interface Waiters {
-  readonly isWanted: (step: Step) => boolean;
-  readonly ends: Set<(step: Step) => void>;
-}
-
-/** The change that a question has waited for. If none came, it is null, and no change up to `seen` was wanted. */
-interface Waited {
-  readonly change: Step | null;
-  readonly seen: number;
-}
-
-/** A watcher between an answer and its next question, which is expected until `untilMs`. */
-interface ExpectedWatcher {
-  readonly watcher: string;
-  readonly untilMs: number;
-}
 
 /** Returns undefined for a node without a machine. */
 export function historyOf(core: NodeCore): MachineHistory | undefined {
   return (core.machine as { readonly history?: MachineHistory } | null)?.history;
-}
-
-/** An error that `machineAt` turns into a `MachineError`. */
-export function machineFailure(code: MachineErrorCode, problem: string): HandlerError {
-  return new HandlerError(code, { message: problem, details: sendableText(problem) });
-}
-
-/** The failure of a call whose event has crashed the machine. The data of a thrown object reaches the caller in `details`. */
-export function crashFailure(eventType: string, thrown: unknown): HandlerError {
-  const problem = `it crashed on the event ${eventType}: ${redactSecrets(textOf(thrown))}`;
-  if (!isThrownData(thrown)) return machineFailure("MACHINE_CRASHED", problem);
-  const details = { problem: sendableText(problem), thrown: toStoredError(thrown).details };
-  return new HandlerError("MACHINE_CRASHED", { message: problem, details });
 }
 
 export class MachineHistory {
@@ -96,14 +50,8 @@ export class MachineHistory {
   readonly #spec: ResolvedMachine;
   readonly #actor: () => PlainActor | null;
   readonly #steps: RecentSteps;
-  /** By the awaited states, so that a change is tested once for all who wait for the same. */
-  readonly #waiters = new Map<string, Waiters>();
-  /** Null until it is needed, as is the next one, because a node may have thousands of machines. */
-  #backlog: Backlog<Step> | null = null;
-  /** In the order of `untilMs`. */
-  #watchers: LinkedMap<string, ExpectedWatcher> | null = null;
-  /** Kept apart from the steps, where ignored events may push it out. */
-  #lastChange: Step | null = null;
+  /** Null until a caller asks, because a node may have thousands of machines. */
+  #watchers: Watchers | null = null;
   /** Null until an event is ignored. */
   #ignored: IgnoredSteps | null = null;
 
@@ -119,6 +67,10 @@ export class MachineHistory {
     return this.#steps.latest;
   }
 
+  get stepCount(): number {
+    return this.#steps.latest?.number ?? 0;
+  }
+
   get innermostStates(): string[] {
     return innermostStates(activeStates(this.latest?.view.value ?? {}));
   }
@@ -129,65 +81,49 @@ export class MachineHistory {
 
   /** Whether no watcher is still expected to fetch the machine's last view. */
   get isDelivered(): boolean {
-    this.#forgetWatchers();
-    return this.#watchers?.first === undefined;
+    return this.#watchers?.isDelivered !== false;
+  }
+
+  /** Whether a caller may still ask for later changes. */
+  get isFollowed(): boolean {
+    return this.#watchers?.isFollowed === true;
+  }
+
+  get watchers(): Watchers {
+    return (this.#watchers ??= new Watchers(this.#core, this.#spec, this.#steps));
   }
 
   add(plain: PlainStep): void {
-    const oldest = this.#backlog?.isAwaited === true ? this.#steps.leaving : undefined;
+    const wasUntimed = !this.#needsTimer;
     const step = this.#steps.add(plain, Math.floor(this.#core.options.clock.wallNow()));
-    if (oldest?.isChange === true) this.#backlog?.offer(oldest); // MHI1
+    if (wasUntimed && this.#needsTimer) this.#forgetFirstContextsLater();
     if (step.isIgnored) (this.#ignored ??= new IgnoredSteps()).add(step);
-    if (!step.isChange) return;
-    this.#lastChange = step;
-    for (const { isWanted, ends } of this.#waiters.values()) {
-      if (isWanted(step)) for (const end of ends) end(step);
-    }
+    if (step.isChange) this.#watchers?.add(step);
+  }
+
+  get #needsTimer(): boolean {
+    return (this.#steps.firstContextsBytes ?? 0) > UNTIMED_BYTES_MAX;
+  }
+
+  #forgetFirstContextsLater(): void {
+    this.#core.wait(() => this.#steps.forgetFirstContexts(), FIRST_CONTEXTS_MS);
   }
 
   /** The view as callers get it. `note` begins the error's message. @throws HandlerError MACHINE_VIEW_NOT_SENDABLE */
-  sendable({ view }: PlainStep, note = ""): MachineView {
-    const copy = this.#copy(view);
-    if (!(copy instanceof Error)) return copy;
-    throw machineFailure("MACHINE_VIEW_NOT_SENDABLE", `${note}its view cannot be sent (${copy.message}); ${REMEDY}`);
+  sendable({ view }: PlainStep, note = ""): Uint8Array {
+    return sendableBytes(encodeView(this.#core, this.#spec, view), note);
   }
 
-  /** Returns the error for an event that makes the view unsendable. If it was unsendable before, the event is not the cause. */
-  rejectionOf(type: string, after: MachineView, before: MachineView): HandlerError | null {
+  /**
+   * Returns the error for an event that makes the view unsendable. If it was unsendable before, the event is not the cause.
+   * Otherwise returns the view as callers get it, if it had to be encoded.
+   */
+  check(type: string, after: MachineView, before: MachineView): HandlerError | Uint8Array | null {
     if (after.context === before.context && after.status === "active") return null;
-    const problem = this.#copy(after);
-    if (!(problem instanceof Error) || this.#copy(before) instanceof Error) return null;
-    return machineFailure(
-      problem instanceof PayloadTooLargeError ? "ACTOR_TOO_LARGE" : "ACTOR_NOT_STORABLE",
-      `the event ${type} was rejected, because the view after it cannot be sent (${problem.message}); ${REMEDY}`,
-    );
-  }
-
-  /** Answers with the changes after the cursor, and waits for one if there is none. @throws InvalidOptionError */
-  async follow(question: FollowQuestion, signal: AbortSignal): Promise<FollowAnswer> {
-    const { watcher, states, waitMs } = checked(question);
-    this.#assertStates(states ?? []);
-    const after = this.#positionOf(question);
-    this.#forgetWatchers();
-    this.#watchers?.delete(watcher);
-    const backlog = (this.#backlog ??= new Backlog<Step>(this.#core, ({ view }) => this.#bytesOf(view)));
-    const isWatch = states === undefined && watcher !== "";
-    const found = this.#changesAfter(after).find(testFor(states));
-    // A wait for a state sees each change as it happens.
-    if (isWatch) backlog.expect(watcher, after, waitMs);
-    else backlog.forget(watcher);
-    const { change: first, seen } =
-      found === undefined ? await this.#nextChange(states, waitMs, signal) : { change: found, seen: after };
-    const answer =
-      first === null
-        ? { boot: this.#core.boot, after: Math.max(after, seen), views: [] }
-        : this.#answer(first, isWatch);
-    const asksAgain = first === null ? watcher !== "" : isWatch && answer.views.at(-1)?.status === "active";
-    if (asksAgain && !signal.aborted) this.#expectQuestion(watcher);
-    // The answer may be lost, so its changes stay until the next question.
-    if (asksAgain && !signal.aborted) backlog.expect(watcher, first === null ? answer.after : after, 0);
-    else backlog.forget(watcher);
-    return answer;
+    const encoded = encodeView(this.#core, this.#spec, after);
+    if (encoded instanceof Uint8Array) return encoded;
+    if (!(encodeView(this.#core, this.#spec, before) instanceof Uint8Array)) return null;
+    return rejectionFailure(type, encoded);
   }
 
   /** @throws InvalidOptionError */
@@ -230,7 +166,7 @@ export class MachineHistory {
       core: this.#core,
       actor: this.#actor(),
       hasPublicContext: this.#spec.publicContext !== null,
-      countSteps: () => this.#steps.latest?.number ?? 0,
+      countSteps: () => this.stepCount,
       cursor,
     });
   }
@@ -247,6 +183,9 @@ export class MachineHistory {
     const recent = this.#steps.after(crashing.number - EARLIER_STEPS_MAX - 2);
     const before = cause.isLate ? [] : recent.slice(0, -1);
     const ofThisRun = before.slice(before.findLastIndex(({ view }) => view.status !== "active") + 1);
+    // A replay needs the context of its oldest step, and the events of the others.
+    const replayFrom = Math.max(this.#steps.contextsFrom, this.#steps.eventsFrom - 1);
+    const replayable = ofThisRun.filter(({ number }) => number >= replayFrom);
     return {
       name: path,
       runsAs: parentPath === null ? "root" : "child",
@@ -256,7 +195,7 @@ export class MachineHistory {
       maxIterations,
       cause,
       thrown,
-      earlier: ofThisRun.map((step) => ({ ...step, sender: step.sender?.name ?? "" })),
+      earlier: replayable.map((step) => ({ ...step, sender: step.sender?.name ?? "" })),
       chart: describeMachine(machine, routes),
       boot,
       steps: recent.map((step) =>
@@ -267,99 +206,7 @@ export class MachineHistory {
   }
 
   get #roomBytes(): number {
-    return this.#core.maxBodyBytes() - ENVELOPE_BYTES;
-  }
-
-  /** Returns the view as callers get it, or why it cannot be sent. */
-  #copy(view: MachineView): MachineView | Error {
-    try {
-      const shown = this.#spec.publicContext === null ? view : { ...view, context: this.#publicContext(view) };
-      const small = copyIfSmall(shown, Math.min(SMALL_VIEW_BYTES, this.#roomBytes));
-      if (small !== undefined) return small;
-      const copy = asPlainData(shown) as MachineView;
-      const { length } = encodePayload(copy, "view");
-      return length > this.#roomBytes ? new PayloadTooLargeError(length, this.#roomBytes) : copy;
-    } catch (error) {
-      return error instanceof Error ? error : new Error(textOf(error));
-    }
-  }
-
-  /** A view that cannot be sent counts as one that fills a message. */
-  #bytesOf(view: MachineView): number {
-    const copy = this.#copy(view);
-    return copy instanceof Error ? this.#roomBytes : encodePayload(copy, "view").length;
-  }
-
-  /** A wait for a misspelled state would never end. */
-  #assertStates(paths: readonly string[]): void {
-    const { states } = describeMachine(this.#spec.machine);
-    const unknown = paths.find((path) => !states.some((state) => state.path === path));
-    if (unknown !== undefined)
-      throw machineFailure("MACHINE_STATE_UNKNOWN", `it has no state ${JSON.stringify(unknown)}`);
-  }
-
-  /** A new caller begins with the current view. One that followed an earlier incarnation gets all of this one. */
-  #positionOf({ boot, after }: StepCursor): number {
-    if (boot === this.#core.boot) return after;
-    return boot === "" ? (this.#lastChange?.number ?? 1) - 1 : 0;
-  }
-
-  #changesAfter(after: number): Step[] {
-    const changes = [...(this.#backlog?.after(after) ?? []), ...this.#steps.after(after)].filter(
-      ({ number, isChange }) => isChange && number > after,
-    );
-    const last = this.#lastChange;
-    return changes.length === 0 && last !== null && last.number > after ? [last] : changes;
-  }
-
-  /** Resolves without a change when the time is over, the caller has gone or the node has ended. */
-  #nextChange(states: FollowQuestion["states"], waitMs: number, signal: AbortSignal): Promise<Waited> {
-    if (signal.aborted) return Promise.resolve({ change: null, seen: this.#lastChange?.number ?? 0 });
-    const key = JSON.stringify(states ?? null);
-    const waiters = this.#waiters.get(key) ?? { isWanted: testFor(states), ends: new Set() };
-    this.#waiters.set(key, waiters);
-    return new Promise((resolve) => {
-      const end = (change: Step | null): void => {
-        waiters.ends.delete(end);
-        if (waiters.ends.size === 0) this.#waiters.delete(key);
-        cancelTimer();
-        unsubscribe();
-        resolve({ change, seen: this.#lastChange?.number ?? 0 });
-      };
-      const cancelTimer = this.#core.wait(() => end(null), waitMs);
-      const unsubscribe = whenAborted(signal, () => end(null));
-      waiters.ends.add(end);
-    });
-  }
-
-  /** With `hasFollowing`, later changes are added while they fit into one message (MHI1). */
-  #answer(first: Step, hasFollowing: boolean): FollowAnswer {
-    const { boot } = this.#core;
-    const views: MachineView[] = [];
-    let after = first.number;
-    let roomBytes = this.#roomBytes;
-    for (const step of [first, ...(hasFollowing ? this.#changesAfter(first.number) : [])]) {
-      const view = this.sendable(step);
-      roomBytes -= encodePayload(view, "view").length;
-      if (roomBytes < 0 || views.length === ANSWER_VIEWS_MAX) break;
-      views.push(view);
-      after = step.number;
-    }
-    return { boot, after, views };
-  }
-
-  #expectQuestion(watcher: string): void {
-    this.#watchers ??= new LinkedMap();
-    this.#watchers.delete(watcher);
-    this.#watchers.set(watcher, { watcher, untilMs: this.#core.now() + WATCHER_GAP_MS });
-  }
-
-  #forgetWatchers(): void {
-    const nowMs = this.#core.now();
-    for (const { watcher, untilMs } of this.#watchers ?? []) {
-      if (untilMs > nowMs) return;
-      this.#watchers?.delete(watcher);
-    }
+    return roomBytesOf(this.#core);
   }
 
   #publicContext({ context }: MachineView): unknown {
@@ -370,7 +217,7 @@ export class MachineHistory {
   #record(step: Step): StepRecord {
     const maxBytes = Math.min(REVEALED_BYTES_MAX, this.#roomBytes / 16);
     const shown = this.#recordWithoutContext(step, () => revealedFields(step.event, maxBytes));
-    if (!this.#core.options.revealPayloads) return shown; // MHI2
+    if (!this.#core.options.revealPayloads || step.number < this.#steps.contextsFrom) return shown; // MHI1
     return { ...shown, context: revealedData(() => this.#publicContext(step.view), maxBytes) };
   }
 
@@ -388,27 +235,8 @@ export class MachineHistory {
       ...innerSourceOf(this, number),
       ...(step.isIgnored && recordedRefusal(this.#spec.machine, value, event.type)),
     };
-    if (!this.#core.options.revealPayloads) return shown; // MHI2
+    if (!this.#core.options.revealPayloads) return shown; // MHI1
     const data = readData();
     return data === undefined ? shown : { ...shown, data };
   }
-}
-
-function testFor(states: FollowQuestion["states"]): (step: Step) => boolean {
-  return ({ view }) => states === undefined || view.status === "done" || isIn(view, states);
-}
-
-function isIn({ value, status }: MachineView, states: readonly string[]): boolean {
-  const active = activeStates(value);
-  return status === "active" && states.every((path) => active.includes(path));
-}
-
-function checked(question: FollowQuestion): FollowQuestion {
-  const { boot, after, watcher, states = [], waitMs } = record("input", question);
-  const hasStrings = [boot, watcher, ...list("states", states)].every((each) => typeof each === "string");
-  if (!hasStrings || !Number.isSafeInteger(after)) {
-    throw new InvalidOptionError("input", question, "{ boot, after, watcher, waitMs }");
-  }
-  delayOrNone("waitMs", waitMs);
-  return question;
 }

@@ -1,6 +1,6 @@
 /** What a parent answers when a caller asks for the machine of a child that is not there. */
 import { sendableText } from "../../../protocol/fields.js";
-import { decodePayload, encodeKept } from "../../../protocol/payload.js";
+import { decodePayload } from "../../../protocol/payload.js";
 import type { MachineView } from "../../../statechart/view.js";
 import type { StartableNode } from "../../../supervision/in-process.js";
 import type { ChildLink } from "../../children/child-link.js";
@@ -9,15 +9,23 @@ import type { OperatedNode } from "../../operating/operated-node.js";
 import { historyOf } from "./history.js";
 import type { FollowAnswer } from "./operations.js";
 
-/** Keeps the last view of the child's machine once the child has ended, unless that view cannot be sent. */
+/** The children whose machines had watchers when they ended. */
+const followed = new WeakSet<ChildLink>();
+
+/**
+ * Keeps the last view of the child's machine once the child has ended, unless that view cannot be sent. Its watchers are
+ * expected at the next child of this link.
+ */
 export function keepLastView(parent: OperatedNode, link: ChildLink, child: StartableNode): void {
   const core = coreOf(child);
   const history = core && historyOf(core);
   link.lastView = undefined;
+  if (followed.delete(link)) history?.watchers.expectFormer();
   const keep = (): void => {
+    if (history?.isFollowed === true) followed.add(link);
     // A child that ends with its parent never counts as gone, so nobody is given its view.
     if (parent.core.isLeaving && parent.owned.owns(link.id)) return;
-    if (history?.latest) link.lastView = encodeKept(history.sendable(history.latest), "view");
+    if (history?.latest) link.lastView = new Uint8Array(history.sendable(history.latest));
   };
   child.ended.then(keep).catch(() => {});
 }
