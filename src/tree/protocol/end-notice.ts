@@ -11,6 +11,7 @@ import type { ExitKind } from "../../../machines/supervision/child-spec.js";
 import type { Epoch } from "../../../machines/node/epoch.js";
 import { isEpoch, isId, isText, isUint, sendableText } from "./fields.js";
 import { isWellFormed } from "./well-formed.js";
+import { toRecord, unpackWithWholeTexts } from "./whole-texts.js";
 
 export interface EndNotice {
   /** The incarnation that ended; never empty. */
@@ -52,7 +53,7 @@ export function encodeEndNotice(notice: EndNotice): Uint8Array {
 export function decodeEndNotice(bytes: Uint8Array): EndNotice | null {
   if (bytes.length > NOTICE_BYTES_MAX || !isWellFormed(bytes, { allowTimestamps: false })) return null;
   try {
-    return readNotice(packr.unpack(bytes));
+    return readNotice(unpackWithWholeTexts(bytes, packr, toRecord));
   } catch {
     return null;
   }

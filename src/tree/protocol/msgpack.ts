@@ -1,6 +1,7 @@
 /** msgpackr, set up for standard MessagePack without its own extensions. */
 import { Packr, Unpackr } from "msgpackr";
 import { survey } from "./well-formed.js";
+import { unpackWithWholeTexts } from "./whole-texts.js";
 
 /** Without `useToJSON: false` it would call the property `toJSON` of data that also has a property `constructor`, or no prototype. */
 export const packr = new Packr({ useRecords: false, mapsAsObjects: true, useToJSON: false });
@@ -19,8 +20,9 @@ export const FRAME_OBJECTS_MAX = 16_384;
 
 /** Unpacks a frame or a part of one. Returns undefined, before anything is built, if the bytes fail the structural check. */
 export function unpackChecked(bytes: Uint8Array): unknown {
-  const { end, objects } = survey(bytes, 0, { allowTimestamps: false });
+  const { end, objects, hasByteOrderMark } = survey(bytes, 0, { allowTimestamps: false });
   if (end !== bytes.length || objects > FRAME_OBJECTS_MAX) return undefined;
+  if (hasByteOrderMark) return unpackWithWholeTexts(bytes, frameUnpackr, (entries) => new Map(entries));
   // msgpackr adds a property to its source, and returns binary values of the source's class.
   return frameUnpackr.unpack(plainView(bytes));
 }

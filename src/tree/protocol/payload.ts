@@ -12,6 +12,7 @@ import { PayloadCopy } from "./payload-copy.js";
 import { decodeValue } from "./payload-decoder.js";
 import { PayloadEncoder } from "./payload-encoder.js";
 import { survey } from "./well-formed.js";
+import { toRecord, unpackWithWholeTexts } from "./whole-texts.js";
 
 const sent = new PayloadEncoder();
 const kept = new PayloadEncoder();
@@ -103,10 +104,11 @@ export function withPlainBytes(payload: Uint8Array): Uint8Array {
 
 /** Payloads with unusual keys, and what is none. */
 function decodeRarely(bytes: Uint8Array, field: string): unknown {
-  const { end, hasBinary } = survey(bytes, 0, PAYLOADS);
+  const { end, hasBinary, hasByteOrderMark } = survey(bytes, 0, PAYLOADS);
   if (end !== bytes.length) throw malformed(field);
   try {
-    const value: unknown = packr.unpack(withPlainBytes(bytes));
+    const plain = withPlainBytes(bytes);
+    const value: unknown = hasByteOrderMark ? unpackWithWholeTexts(plain, packr, toRecord) : packr.unpack(plain);
     return hasBinary ? withPlainBinary(value) : value;
   } catch {
     throw malformed(field);

@@ -18,6 +18,8 @@ export interface Survey {
   end: number;
   /** It holds binary somewhere. */
   hasBinary: boolean;
+  /** A text of over 31 bytes begins with a byte order mark. */
+  hasByteOrderMark: boolean;
   /** Where each `Buffer` begins; null if there is none. */
   buffers: number[] | null;
   /** How many values the walk has met, keys included. */
@@ -41,7 +43,16 @@ export function isWellFormed(bytes: Uint8Array, options: WellFormedOptions): boo
 /** Walks over the value that begins at `start`. */
 export function survey(bytes: Uint8Array, start: number, options: WellFormedOptions): Survey {
   const open: number[] = [];
-  const cursor: Cursor = { skip: 0, children: 0, end: -1, hasBinary: false, buffers: null, values: 0, objects: 0 };
+  const cursor: Cursor = {
+    skip: 0,
+    children: 0,
+    end: -1,
+    hasBinary: false,
+    hasByteOrderMark: false,
+    buffers: null,
+    values: 0,
+    objects: 0,
+  };
   let at = start;
   while (at < bytes.length) {
     const headerBytes = readHeader(bytes, at, cursor, options);
@@ -119,7 +130,7 @@ function readLongHeader(
     case 0xd9:
     case 0xda:
     case 0xdb:
-      return readSized(bytes, at, byte - 0xd9, cursor);
+      return readText(bytes, at, byte - 0xd9, cursor);
     case 0xdc:
       return contain(cursor, readUint(bytes, at, 2), 3);
     case 0xdd:
@@ -139,6 +150,13 @@ function readLongHeader(
 function readSized(bytes: Uint8Array, at: number, sizeLog2: number, cursor: Cursor): number {
   const size = 1 << sizeLog2;
   return skip(cursor, readUint(bytes, at, size), 1 + size);
+}
+
+function readText(bytes: Uint8Array, at: number, sizeLog2: number, cursor: Cursor): number {
+  const headerBytes = readSized(bytes, at, sizeLog2, cursor);
+  const start = at + headerBytes;
+  if (bytes[start] === 0xef && bytes[start + 1] === 0xbb && bytes[start + 2] === 0xbf) cursor.hasByteOrderMark = true;
+  return headerBytes;
 }
 
 function readBuffer(bytes: Uint8Array, at: number, cursor: Cursor): number {
