@@ -7,10 +7,13 @@
 
 import { types } from "node:util";
 import { shapeOf } from "../../machines/state/value-shape.js";
+import { exceedsBytes } from "../../machines/state/value-size.js";
 import { runDetached } from "./async-context.js";
 import { deliverIfExiting } from "./logging/last-warnings.js";
 import { safeLine, safeStack } from "./logging/safe-text.js";
 import { userCodeObserver } from "./user-code-observer.js";
+
+const PRINTED_BYTES_MAX = 262_144;
 
 /** Gets what a user's function threw. */
 export type Complain = (thrown: unknown) => void;
@@ -121,8 +124,17 @@ export function isThrownData(thrown: unknown): thrown is object {
 
 /** Returns how thrown data prints itself, as an array or a URL does, or null. It is for the log and `details`, not for a message. */
 export function printedDataOf(thrown: unknown): string | null {
-  const printed = isThrownData(thrown) ? stringOf(thrown) : null;
+  const printed = isThrownData(thrown) && !isHugeList(thrown) ? stringOf(thrown) : null;
   return printed === null || printed === "" || printed.includes("[object ") ? null : shortened(printed);
+}
+
+/** A list prints a comma for each of its holes, of which there may be billions. */
+function isHugeList(value: object): boolean {
+  try {
+    return Array.isArray(value) && exceedsBytes(value, PRINTED_BYTES_MAX);
+  } catch {
+    return true;
+  }
 }
 
 function stringOf(value: unknown): string | null {

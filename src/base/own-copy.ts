@@ -4,6 +4,10 @@
  */
 import { types } from "node:util";
 import { isBytes, isDate, isPlainPrototype } from "./realms.js";
+import { isSparse, mapItems } from "./sparse-arrays.js";
+
+/** Deeper containers are filled later, so that no depth overflows the call stack. */
+const NESTED_FILLS_MAX = 200;
 
 /** Returns the copy of an object that needs a rule of its own, or undefined for any other object. */
 export type CopySpecial = (value: object, copying: Copying) => unknown;
@@ -13,7 +17,10 @@ export type CopySpecial = (value: object, copying: Copying) => unknown;
  * a copy would lack their private state.
  */
 export function ownCopy<Value>(value: Value, copySpecial?: CopySpecial): Value {
-  return new Copying(copySpecial).copy(value);
+  const copying = new Copying(copySpecial);
+  const copy = copying.copy(value);
+  copying.finish();
+  return copy;
 }
 
 /** One run of `ownCopy`, which copies each object once. */
@@ -21,6 +28,8 @@ export class Copying {
   /** By original. A container is entered before its parts are copied, so that a cycle ends. */
   readonly copies = new Map<object, unknown>();
   readonly #copySpecial: CopySpecial | undefined;
+  #depth = 0;
+  #deferred: (() => void)[] | null = null;
 
   constructor(copySpecial: CopySpecial | undefined) {
     this.#copySpecial = copySpecial;
@@ -34,6 +43,32 @@ export class Copying {
     this.copies.set(value, copy);
     return copy as Value;
   }
+
+  /** Enters the copy of a container, and has `fill` put the copies of the original's parts into it. */
+  filled<Kind extends object>(
+    original: Kind,
+    copy: Kind,
+    fill: (original: Kind, copy: Kind, copying: Copying) => void,
+  ): Kind {
+    this.copies.set(original, copy);
+    if (this.#depth >= NESTED_FILLS_MAX) {
+      this.#defer(original, copy, fill);
+      return copy;
+    }
+    this.#depth += 1;
+    fill(original, copy, this);
+    this.#depth -= 1;
+    return copy;
+  }
+
+  finish(): void {
+    if (this.#deferred !== null) for (const fill of this.#deferred) fill();
+  }
+
+  #defer<Kind>(original: Kind, copy: Kind, fill: (original: Kind, copy: Kind, copying: Copying) => void): void {
+    this.#deferred ??= [];
+    this.#deferred.push(() => fill(original, copy, this));
+  }
 }
 
 function copyObject(value: object, copying: Copying): unknown {
@@ -44,41 +79,41 @@ function copyObject(value: object, copying: Copying): unknown {
   if (!isPlainPrototype(Object.getPrototypeOf(prototype) as object | null)) return value;
   if (Array.isArray(value)) return copyItems(value, copying);
   if (isDate(value)) return new Date(value);
-  if (types.isMap(value)) return copyMap(value, copying);
-  return types.isSet(value) ? copySet(value, copying) : value;
+  if (types.isMap(value)) return copying.filled(value, new Map(), fillMap);
+  return types.isSet(value) ? copying.filled(value, new Set(), fillSet) : value;
 }
 
 function copyFields(fields: object, prototype: object | null, copying: Copying): object {
-  const copy: Record<string, unknown> = { ...fields };
+  const copy = { ...fields };
   if (prototype === null) Object.setPrototypeOf(copy, null);
-  copying.copies.set(fields, copy);
-  for (const key of Object.keys(copy)) {
-    const part = copy[key];
-    if (typeof part === "object") copy[key] = copying.copy(part);
-  }
-  return copy;
+  return copying.filled(fields, copy, fillFields);
 }
 
-function copyItems(items: readonly unknown[], copying: Copying): unknown[] {
-  const copy = items.slice();
-  copying.copies.set(items, copy);
-  // `forEach` leaves the holes of a sparse array as they are.
+function fillFields(_original: object, copy: object, copying: Copying): void {
+  const fields = copy as Record<string, unknown>;
+  for (const key of Object.keys(fields)) {
+    const part = fields[key];
+    if (typeof part === "object") fields[key] = copying.copy(part);
+  }
+}
+
+function copyItems(items: unknown[], copying: Copying): unknown[] {
+  if (!isSparse(items)) return copying.filled(items, items.slice(), fillItems);
+  const copy = mapItems(items, (item) => item);
+  return copying.filled<unknown[]>(items, copy, fillFields);
+}
+
+function fillItems(items: unknown[], copy: unknown[], copying: Copying): void {
+  // `forEach` leaves holes as they are.
   items.forEach((item, at) => {
     if (typeof item === "object") copy[at] = copying.copy(item);
   });
-  return copy;
 }
 
-function copyMap(map: ReadonlyMap<unknown, unknown>, copying: Copying): Map<unknown, unknown> {
-  const copy = new Map<unknown, unknown>();
-  copying.copies.set(map, copy);
+function fillMap(map: Map<unknown, unknown>, copy: Map<unknown, unknown>, copying: Copying): void {
   for (const [key, item] of map) copy.set(copying.copy(key), copying.copy(item));
-  return copy;
 }
 
-function copySet(set: ReadonlySet<unknown>, copying: Copying): Set<unknown> {
-  const copy = new Set<unknown>();
-  copying.copies.set(set, copy);
+function fillSet(set: Set<unknown>, copy: Set<unknown>, copying: Copying): void {
   for (const item of set) copy.add(copying.copy(item));
-  return copy;
 }

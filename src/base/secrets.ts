@@ -9,6 +9,9 @@ const CREDENTIAL_WORDS = "passw(?:or)?d|secret|authorization|credentials?|(?:api
 const SECRET_NAME = new RegExp(`${CREDENTIAL_WORDS}|cookie|token$`, "i");
 const UNMISTAKABLE_NAME = new RegExp(`(?:${CREDENTIAL_WORDS}|(?:access|refresh|auth).?token)$`, "i");
 
+/** A cut could leave half of a secret, which no pattern finds. So this many characters beside a cut are searched, and dropped. */
+export const CUT_MARGIN_LENGTH = 65_536;
+
 /** Every pattern below needs one of these. Most names, states and paths have none, and skip the patterns. */
 const MAY_HOLD_SECRET = /[=: ]|eyJ|[A-Z2-7]{56}/;
 
@@ -46,6 +49,12 @@ const QUOTED: readonly RegExp[] = [
 export function redactSecrets(text: string): string {
   if (!MAY_HOLD_SECRET.test(text)) return text;
   return QUOTED.reduce((rest, pattern) => rest.replaceAll(pattern, "$1***"), redactUnmistakableSecrets(text));
+}
+
+/** As `redactSecrets`, for a text of which only the start will be kept. Its cost does not grow with the text. */
+export function redactedStart(text: string): string {
+  if (text.length <= 2 * CUT_MARGIN_LENGTH) return redactSecrets(text);
+  return `${redactSecrets(text.slice(0, 2 * CUT_MARGIN_LENGTH)).slice(0, -CUT_MARGIN_LENGTH)}…`;
 }
 
 /** Replaces only credentials in URLs, `password=…`, NKey seeds, JWTs and private keys. */

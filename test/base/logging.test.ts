@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import { loggerFrom } from "../../src/base/logging/logger.js";
 import { resolveLogger } from "../../src/base/logging/resolve-logger.js";
 import { surface } from "../../src/base/mishaps.js";
+import { redactSecrets } from "../../src/base/secrets.js";
 import { HandlerError } from "../../src/tree/node/options/handler-error.js";
 
 const SECRET = "4f9d1c27";
@@ -66,7 +67,8 @@ describe("a logged error", () => {
   });
 
   it("may have a megabyte of text that resembles the start of a JWT", () => {
-    expect(logged(null, "eyJ-".repeat(250_000)).text).toHaveLength(1_000_000);
+    expect(redactSecrets("eyJ-".repeat(250_000))).toHaveLength(1_000_000);
+    expect(logged(null, "eyJ-".repeat(250_000)).text).toMatch(/^eyJ-.*\[cut].*eyJ-$/);
   });
 
   it("keeps a cause that is no error", () => {

@@ -4,6 +4,7 @@
  */
 import { propertyOf } from "../../base/mishaps.js";
 import { isPlainPrototype } from "../../base/realms.js";
+import { mapItems } from "../../base/sparse-arrays.js";
 import { copyWith } from "../../tree/statechart/plain-context.js";
 import { type ActorPath, encodeSnapshot, type StoredReference } from "./snapshot-codec.js";
 import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
@@ -95,7 +96,7 @@ function withReferences(root: unknown, place: Place): unknown {
   return copyWith(root, (value, copyPart) => {
     const id = referencedId(value);
     if (id !== null) return new Reference(locate(id, place));
-    if (Array.isArray(value)) return value.map(copyPart);
+    if (Array.isArray(value)) return mapItems(value, copyPart);
     if (!isPlainPrototype(Object.getPrototypeOf(value))) return value;
     return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, copyPart(part)]));
   });

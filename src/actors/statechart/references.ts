@@ -11,6 +11,7 @@ import {
   toObserver,
 } from "xstate";
 import { isPlainPrototype } from "../../base/realms.js";
+import { mapItems } from "../../base/sparse-arrays.js";
 import { aliases, Member, members, trim, trimmedOf } from "./durable-logic.js";
 import { findMember, optionsOf } from "./durable-persist.js";
 import { type AnySnapshot, Handle, type Listener } from "./handle.js";
@@ -137,7 +138,7 @@ function mapFields(value: object, map: (field: unknown) => unknown): object {
     const field = (value as Record<string, unknown>)[name];
     const mapped = map(field);
     if (Object.is(mapped, field)) continue;
-    copy ??= Array.isArray(value) ? [...(value as unknown[])] : { ...value };
+    copy ??= Array.isArray(value) ? mapItems(value, (item) => item) : { ...value };
     (copy as Record<string, unknown>)[name] = mapped;
   }
   return copy ?? value;

@@ -14,6 +14,7 @@ import { PayloadEncoder, type Surround } from "../../tree/protocol/payload-encod
 import { toStoredError } from "../../tree/protocol/stored-error.js";
 import { survey } from "../../tree/protocol/well-formed.js";
 import { isBytes, isPlainPrototype } from "../../base/realms.js";
+import { mapItems } from "../../base/sparse-arrays.js";
 import { copyWith, isError } from "../../tree/statechart/plain-context.js";
 import { findSharedObjects, restoreSharedObjects, type SharedObjects } from "./shared-objects.js";
 import { StepFailure } from "./step-failure.js";
@@ -187,7 +188,7 @@ function mark(root: unknown, locate: Locate): unknown {
 }
 
 function markObject(value: object, locate: Locate, markPart: (part: unknown) => unknown): unknown {
-  if (Array.isArray(value)) return value.map(markPart);
+  if (Array.isArray(value)) return mapItems(value, markPart);
   if (isPlainPrototype(Object.getPrototypeOf(value))) {
     const fields = Object.fromEntries(Object.entries(value).map(([name, part]) => [name, markPart(part)]));
     return MARKER in fields ? { [MARKER]: "data", value: fields } : fields;

@@ -10,6 +10,7 @@ import { codeOf } from "../../base/mishaps.js";
 import { decodePayload, encodePayload } from "../../tree/protocol/payload.js";
 import { DEPTH_MAX } from "../../tree/protocol/well-formed.js";
 import { isBytes, isPlainPrototype } from "../../base/realms.js";
+import { isSparse } from "../../base/sparse-arrays.js";
 
 /** Up to so many bytes are kept as base64: an array of bytes takes 200 more of the host's memory than a text. */
 const AS_TEXT_BYTES_MAX = 192;
@@ -45,12 +46,14 @@ export function packResult(field: string, value: unknown, pack: typeof packValue
 
 /**
  * Returns a copy in which `undefined` in a list is null, as in JSON.
- * Throws `error` for a cycle, or for what is nested too deeply.
+ * Throws `error` for a cycle, for what is nested too deeply, and for a list with too many holes.
  */
 export function repairedResult(value: unknown, error: unknown, outer: Set<unknown> = new Set()): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (!Array.isArray(value) && !isPlainPrototype(Object.getPrototypeOf(value) as object | null)) return value;
   if (outer.has(value) || outer.size > DEPTH_MAX) throw error;
+  // Each hole would become a null, of one byte.
+  if (Array.isArray(value) && value.length > VALUE_BYTES_LIMIT && isSparse(value)) throw error;
   outer.add(value);
   const copy = Array.isArray(value)
     ? Array.from(value, (item: unknown) => repairedResult(item ?? null, error, outer))

@@ -2,6 +2,7 @@
 import { inspect, types } from "node:util";
 import { propertyOf } from "../../base/mishaps.js";
 import { isBytes, isPlainPrototype } from "../../base/realms.js";
+import { mapItems } from "../../base/sparse-arrays.js";
 
 const UNABRIDGED = { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity } as const;
 
@@ -17,7 +18,7 @@ function plain(value: unknown, parents: readonly object[]): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (parents.includes(value)) return "[Circular]";
   const inner = (part: unknown): unknown => plain(part, [...parents, value]);
-  if (Array.isArray(value)) return value.map(inner);
+  if (Array.isArray(value)) return mapItems(value, inner);
   if (isBytes(value)) return new Uint8Array(value);
   if (types.isNativeError(value))
     return inner({ name: value.name, message: value.message, code: propertyOf(value, "code") });
@@ -29,7 +30,7 @@ function plain(value: unknown, parents: readonly object[]): unknown {
 
 /** Copies the arrays and plain objects of a sample, so that a machine that changes them cannot affect the next run. */
 export function copyOf<Value>(value: Value): Value {
-  if (Array.isArray(value)) return value.map(copyOf) as Value;
+  if (Array.isArray(value)) return mapItems(value, copyOf) as Value;
   if (typeof value !== "object" || value === null || !isPlainPrototype(Object.getPrototypeOf(value))) return value;
   return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, copyOf(part)])) as Value;
 }

@@ -1,7 +1,7 @@
 /** Describes what has crashed a machine. Clients of web services often reject with a record, whose values no message may hold. */
 import { KEPT_TEXT } from "../../base/logging/kept-text.js";
 import { isThrownData, printedDataOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
-import { isSecretName, redactSecrets } from "../../base/secrets.js";
+import { isSecretName, redactedStart } from "../../base/secrets.js";
 import { isError } from "../protocol/stored-error.js";
 
 const FIELDS_MAX = 20;
@@ -41,6 +41,6 @@ function namesOf(record: object): readonly string[] {
 }
 
 function scalarOf(value: unknown): unknown {
-  if (typeof value === "string") return shortened(redactSecrets(value), FIELD_LENGTH_MAX);
+  if (typeof value === "string") return shortened(redactedStart(value), FIELD_LENGTH_MAX);
   return typeof value === "number" || typeof value === "boolean" ? value : undefined;
 }

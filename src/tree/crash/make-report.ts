@@ -1,7 +1,7 @@
 /** Makes the report of a crash. Nothing is prepared before a crash, so a running machine pays nothing for it. */
 import type { AnyActorRef, AnyEventObject, AnyStateMachine, StateValue } from "xstate";
 import { isThrownData, propertyOf, shortened, textOf } from "../../base/mishaps.js";
-import { redactSecrets } from "../../base/secrets.js";
+import { redactedStart, redactSecrets } from "../../base/secrets.js";
 import type { CrashCause } from "../statechart/crash-cause.js";
 import { systemIdOf } from "../statechart/system-ids.js";
 import { activeStates, innermostStates } from "../statechart/view.js";
@@ -46,7 +46,7 @@ export function isReportedAs(thrown: unknown, message: string): boolean {
 }
 
 function reportedText(text: string): string {
-  return shortened(redactSecrets(text), MESSAGE_LENGTH_MAX);
+  return shortened(redactedStart(text), MESSAGE_LENGTH_MAX);
 }
 
 /** Returns null if the report is too long even without data, as for a machine with thousands of actors. */
@@ -91,9 +91,9 @@ function errorOf(thrown: unknown): CrashReport["error"] {
   const name = propertyOf(thrown, "name");
   const stack = propertyOf(thrown, "stack");
   return {
-    ...(typeof name === "string" && { name: shortened(redactSecrets(name), MESSAGE_LENGTH_MAX) }),
+    ...(typeof name === "string" && { name: shortened(redactedStart(name), MESSAGE_LENGTH_MAX) }),
     message: messageOf(thrown),
-    ...(typeof stack === "string" && { stack: shortened(redactSecrets(stack), STACK_LENGTH_MAX) }),
+    ...(typeof stack === "string" && { stack: shortened(redactedStart(stack), STACK_LENGTH_MAX) }),
   };
 }
 

@@ -1,5 +1,6 @@
 /** Detects values that are small in memory but huge when written out, such as `a = [a, a]` repeated forty times. */
 import { isBytes } from "../../base/realms.js";
+import { isSparse } from "../../base/sparse-arrays.js";
 import { DEPTH_MAX } from "./well-formed.js";
 
 /** What repeated objects may add: the largest message that a NATS server can be set to carry. */
@@ -20,7 +21,8 @@ export function expandsTooFar(value: unknown): boolean {
     sizes.set(part, 0);
     let size = 1;
     if (isBytes(part)) size += part.length;
-    else if (Array.isArray(part)) size += part.reduce((sum: number, item) => sum + sizeOf(item, depth + 1), 0);
+    else if (Array.isArray(part) && !isSparse(part))
+      size += part.reduce((sum: number, item) => sum + sizeOf(item, depth + 1), 0);
     else for (const [key, item] of Object.entries(part)) size += key.length + sizeOf(item, depth + 1);
     sizes.set(part, size);
     return size;

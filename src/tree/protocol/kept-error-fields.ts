@@ -7,7 +7,7 @@
  */
 import { isBytes } from "../../base/realms.js";
 import { codeOf, propertyOf, shortened } from "../../base/mishaps.js";
-import { isSecretName, redactSecrets } from "../../base/secrets.js";
+import { isSecretName, redactedStart } from "../../base/secrets.js";
 import { PayloadEncoder } from "./payload-encoder.js";
 import { isError } from "./stored-error.js";
 
@@ -35,7 +35,7 @@ export function keptFieldsOf(error: unknown): Record<string, unknown> {
 }
 
 function simpleValueOf(value: unknown): unknown {
-  if (typeof value === "string") return shortened(redactSecrets(value));
+  if (typeof value === "string") return shortened(redactedStart(value));
   return value === null || typeof value === "boolean" || Number.isFinite(value) ? value : undefined;
 }
 

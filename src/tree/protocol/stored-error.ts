@@ -6,7 +6,7 @@ import { isDueToCancellation, type StepError } from "../../../machines/workflows
 import { codeOf, printedDataOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { DURATION_MAX_MS } from "../../base/option-checks.js";
 import { isDate } from "../../base/realms.js";
-import { isSecretName, redactSecrets } from "../../base/secrets.js";
+import { isSecretName, redactedStart } from "../../base/secrets.js";
 
 /** Characters of one message, stack or string field. */
 const TEXT_MAX = 1_000;
@@ -113,12 +113,12 @@ function describe(thrown: unknown, budget: Budget, stackMax: number): StoredErro
   const isRecord = typeof thrown === "object" && thrown !== null && !isError(thrown);
   const source = isRecord ? dataOf(thrown) : detailsOf(thrown);
   const details = copyOf(source, budget, 0);
-  const message = redactSecrets(textOf(thrown));
+  const message = textOf(thrown);
   return {
     ...(typeof name === "string" && { name: shortened(name, NAME_MAX) }),
-    message: shortened(message, TEXT_MAX),
+    message: shortened(redactedStart(message), TEXT_MAX),
     ...(code !== "" && { code: shortened(code, NAME_MAX) }),
-    ...(typeof stack === "string" && { stack: cutStack(redactSecrets(stack), message, stackMax) }),
+    ...(typeof stack === "string" && { stack: cutStack(stack, message, stackMax) }),
     ...(details !== undefined && { details }),
   };
 }
@@ -155,7 +155,7 @@ function copyOf(value: unknown, budget: Budget, depth: number): unknown {
   budget.left -= ITEM_COST;
   if (value === null || typeof value === "boolean" || Number.isFinite(value)) return value;
   if (typeof value !== "object" || isError(value)) {
-    const text = shortened(redactSecrets(textOf(value)), TEXT_MAX);
+    const text = shortened(redactedStart(textOf(value)), TEXT_MAX);
     budget.left -= text.length;
     return text;
   }
@@ -188,9 +188,9 @@ function copyFields(record: object, budget: Budget, depth: number): object {
 
 /** A stack starts with the message. A long one must not crowd out the frames. */
 function cutStack(stack: string, message: string, lengthMax: number): string {
-  const short =
-    message.length > lengthMax / 2 ? stack.replace(message, () => shortened(message, lengthMax / 4)) : stack;
-  return shortened(short, lengthMax);
+  const shortMessage = (): string => shortened(redactedStart(message), lengthMax / 4);
+  const short = message.length > lengthMax / 2 ? stack.replace(message, shortMessage) : stack;
+  return shortened(redactedStart(short), lengthMax);
 }
 
 /** Getters and proxies of a thrown value may throw. */

@@ -7,7 +7,7 @@ import { sleep } from "../../base/async/sleep.js";
 import { guardedController } from "../../base/guarded-signal.js";
 import { propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { callable, delay, known, positiveInteger, record } from "../../base/option-checks.js";
-import { redactSecrets } from "../../base/secrets.js";
+import { redactedStart } from "../../base/secrets.js";
 import { realClock } from "../../base/time/real-clock.js";
 import type { ExecutableHealthCheck } from "./executable-ready.js";
 import type { ChildExit } from "./starter.js";
@@ -83,7 +83,7 @@ async function errorOf(check: HealthCheck["check"], signal: AbortSignal): Promis
     // `fetch` has its reason only in the cause.
     const cause = propertyOf(error, "cause");
     const text = cause instanceof Error ? `${messageOf(error)}: ${messageOf(cause)}` : messageOf(error);
-    return shortened(redactSecrets(text), ERROR_LENGTH_MAX);
+    return shortened(redactedStart(text), ERROR_LENGTH_MAX);
   }
 }
 

@@ -16,7 +16,7 @@ export function checkInstances(value: unknown, field: string, seen: Set<object> 
       `${field} is an instance of ${value.constructor.name} whose data is not in its own fields; return a plain object, or give the class a toJSON method`,
     );
   }
-  const parts: object = isCollection ? Array.from(value as Iterable<unknown>) : value;
+  const parts: object = isCollection && !Array.isArray(value) ? Array.from(value as Iterable<unknown>) : value;
   for (const [key, part] of Object.entries(parts)) checkInstances(part, `${field}.${key}`, seen);
 }
 

@@ -12,19 +12,38 @@ const ARGS_DEPTH_MAX = 8;
  * Most args are small and plain, and a full comparison of hundreds would take a millisecond.
  */
 export function areEqual(one: unknown, other: unknown, byCode = false): boolean {
-  return isPlainCopy(one, other) || compare(one, other, byCode, new Map());
+  try {
+    return isPlainCopy(one, other) || compare(one, other, byCode);
+  } catch {
+    // Args that cannot be read count as different, and hold up no other entry. unstable-args.ts warns of their restarts.
+    return false;
+  }
 }
 
-/** `met` has the pairs whose comparison has begun, so that a cycle ends. */
-function compare(one: unknown, other: unknown, byCode: boolean, met: Map<unknown, unknown>): boolean {
-  if (Object.is(one, other)) return true;
+type Pair = readonly [one: unknown, other: unknown];
+
+/** It keeps a list of its own, because args that were parsed from an upload may be deeper than the call stack. */
+function compare(one: unknown, other: unknown, byCode: boolean): boolean {
+  const met = new Map<unknown, Set<unknown>>();
+  const pending: Pair[] = [[one, other]];
+  for (let pair = pending.pop(); pair !== undefined; pair = pending.pop()) {
+    const outcome = compareLevel(pair, byCode, met);
+    if (outcome === false) return false;
+    if (outcome !== true) for (const inner of outcome) pending.push(inner);
+  }
+  return true;
+}
+
+/** Returns the verdict, or the pairs on which it depends. `met` has the pairs that were opened, so that a cycle ends. */
+function compareLevel([one, other]: Pair, byCode: boolean, met: Map<unknown, Set<unknown>>): boolean | readonly Pair[] {
+  if (Object.is(one, other) || met.get(one)?.has(other) === true) return true;
   if (typeof one === "function" && typeof other === "function") return byCode && String(one) === String(other);
-  if (met.has(one)) return met.get(one) === other || isDeepStrictEqual(one, other);
   const [ones, others] = [partsOf(one), partsOf(other)];
   if (ones === null || others === null) return isDeepStrictEqual(one, other);
-  met.set(one, other);
+  met.set(one, (met.get(one) ?? new Set()).add(other));
   if (ones.size !== others.size || Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
-  return [...ones].every(([key, part]) => others.has(key) && compare(part, others.get(key), byCode, met));
+  const keys = [...ones.keys()];
+  return keys.every((key) => others.has(key)) && keys.map((key) => [ones.get(key), others.get(key)]);
 }
 
 /** The fields of an object, or the items of a collection. Null for a value that is compared as a whole. */
@@ -51,15 +70,28 @@ interface Difference {
 
 export function differences(one: unknown, other: unknown, field = "args", depth = 0): readonly Difference[] {
   if (areEqual(one, other)) return [];
-  const [ones, others] = [partsOf(one), partsOf(other)];
+  const [ones, others] = [readablePartsOf(one), readablePartsOf(other)];
   if (ones === null || others === null || depth === ARGS_DEPTH_MAX) return [{ field, values: [one, other] }];
   const keys = [...new Set([...ones.keys(), ...others.keys()])];
   return keys.flatMap((key) => differences(ones.get(key), others.get(key), `${field}.${String(key)}`, depth + 1));
 }
 
+function readablePartsOf(value: unknown): ReadonlyMap<unknown, unknown> | null {
+  try {
+    return partsOf(value);
+  } catch {
+    return null;
+  }
+}
+
 /** Whether two entries of a list are equal as plain data, in which everything else counts by identity. */
 export function isEntryCopy(one: unknown, other: unknown): boolean {
-  return one === other || haveEqualFields(one, other, isPlainCopy);
+  try {
+    return one === other || haveEqualFields(one, other, isPlainCopy);
+  } catch {
+    // A getter has thrown.
+    return false;
+  }
 }
 
 /** Flat objects are not searched for symbols, which would take longer than all the rest. */

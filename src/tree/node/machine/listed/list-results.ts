@@ -8,7 +8,9 @@
  * LRS3. A finished machine keeps its list, without the children that have not started and that its final step has removed.
  */
 import type { AnyMachineSnapshot } from "xstate";
+import { invalidData } from "../../../../base/data-checks.js";
 import { list } from "../../../../base/option-checks.js";
+import { isSparse } from "../../../../base/sparse-arrays.js";
 import type { NodeRuntime } from "../../runtime.js";
 import type { ListedChild, ProjectionOptions } from "../options.js";
 import { synchronous } from "../synchronous-result.js";
@@ -55,7 +57,9 @@ export class ListResults {
   }
 
   #run(snapshot: AnyMachineSnapshot): unknown {
-    return synchronous(this.#options.children?.(snapshot));
+    const result: unknown = synchronous(this.#options.children?.(snapshot));
+    if (Array.isArray(result) && isSparse(result)) throw invalidData("its result", result, "a list without holes");
+    return result;
   }
 
   /** LRS3 */
