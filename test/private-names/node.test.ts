@@ -53,6 +53,11 @@ it("a piped standard stream has _handle.setBlocking", () => {
   expect(execFileSync(process.execPath, ["-p", script], { encoding: "utf8" }).trim()).toBe("function,function");
 });
 
+it("a piped standard stream has _handle.writeQueueSize and writableBuffer", () => {
+  const script = "[process.stdout._handle.writeQueueSize, Array.isArray(process.stdout.writableBuffer)].join()";
+  expect(execFileSync(process.execPath, ["-p", script], { encoding: "utf8" }).trim()).toBe("0,true");
+});
+
 it("cross-spawn has _parse, whose result has a file", () => {
   const parse = Reflect.get(crossSpawn, "_parse") as (command: string, args: string[], options: object) => object;
   const parsed = parse(process.execPath, ["-v"], {});

@@ -1,5 +1,6 @@
 /** The output of nodes, clients and applications without a `logger`: failures that reach no caller become process warnings. */
 import { codeOf, propertyOf, textOf, WARNING_NAME } from "../mishaps.js";
+import { isBackedUp } from "./bounded-output.js";
 import { deliverIfExiting } from "./last-warnings.js";
 import { type Logger, loggerFrom } from "./logger.js";
 import { isOutageError, type OutageLines } from "./outage-lines.js";
@@ -34,6 +35,7 @@ export function processWarnings(repeats: Repeats, outages: OutageLines): Logger 
     const line = withSubject(text, fields);
     const actorId = actorIdOf(event, fields);
     const print = (): void => {
+      if (isBackedUp(process.stderr)) return repeats.omit(event, line);
       if (!repeats.admit(event, actorId === "" ? text : line, actorId)) return;
       // The stack of an outage shows only the library's attempts to connect.
       const isOutage = isOutageError(err) && !FAILURE_EVENT.test(event) && hasReason;

@@ -1,5 +1,6 @@
 /** Decides which warnings are printed, and reports the number of the others after a minute or before the process ends. */
 import { WARNING_NAME } from "../mishaps.js";
+import { flushNow } from "./exit-flush.js";
 
 const WINDOW_MS = 60_000;
 /** The most different messages of one event that are printed in a window. */
@@ -87,6 +88,7 @@ function reportAtExit(): void {
   for (const window of unreported) {
     process.emit("warning", Object.assign(new Error(summaryOf(window)), { name: WARNING_NAME, code: window.event }));
   }
+  flushNow();
 }
 
 function summaryOf({ omitted, lastOmitted }: Window): string {

@@ -2,9 +2,10 @@
 import { type ChildProcess, fork, type StdioOptions } from "node:child_process";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
+import { copyForChild, TO_PROCESS } from "./child-values.js";
 import { withCrashReporter } from "./crash-reporter.js";
 import { execArgvForChild, inspectorVariables } from "./inspector-options.js";
-import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
+import { environment, known, optionsOf, strings } from "./program-options.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import { HAS_GROUPS, ProcessGroup } from "./process-group.js";
@@ -53,7 +54,7 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
   const { execArgv, env = {}, outlivesParent = false } = options;
   if (typeof outlivesParent !== "boolean")
     throw new InvalidOptionError("outlivesParent", outlivesParent, "true or false");
-  const data = cloneable("data", options.data);
+  const data = copyForChild("data", options.data, TO_PROCESS);
   const argv = strings("argv", options.argv ?? []);
   environment("env", env);
   const given = {
@@ -66,6 +67,7 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
     outlivesParent,
     start: async (context) => {
       context.signal.throwIfAborted();
+      copyForChild("args", context.args, TO_PROCESS);
       const variables = { ...environment("env", { ...inspectorVariables(), ...env }), ...processMark() };
       const inherited = execArgvForChild(inheritedOptions(), env["NODE_OPTIONS"]);
       const flags = withCrashReporter(program, nodeOptions ?? inherited, variables);

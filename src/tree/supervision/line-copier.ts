@@ -1,7 +1,7 @@
 /** Copies a stream to this process's output in whole lines, and stops reading while that output is behind. */
 import type { Readable } from "node:stream";
+import type { StandardStream } from "../../base/stream-handles.js";
 import { NEWLINE, OutputQueue } from "./output-queue.js";
-import type { StandardStream } from "./standard-streams.js";
 
 /** A line without an end is copied once it is this old or this long. */
 const PARTIAL_MS = 500;

@@ -3,7 +3,8 @@
  * pipe to take it whole, so that other processes which share the pipe cannot write into the middle of a line.
  */
 import { fstatSync } from "node:fs";
-import { type StandardStream, writeWithoutBlocking } from "./standard-streams.js";
+import type { StandardStream } from "../../base/stream-handles.js";
+import { writeWithoutBlocking } from "./standard-streams.js";
 
 export const NEWLINE = 0x0a;
 

@@ -47,12 +47,3 @@ function typeOf(value: unknown): string {
   if (value === null) return "null";
   return Array.isArray(value) ? "array" : typeof value;
 }
-
-/** What can be sent to a thread or process. */
-export function cloneable(option: string, value: unknown): unknown {
-  try {
-    return structuredClone(value);
-  } catch {
-    throw new InvalidOptionError(option, value, "without functions and whatever else cannot be cloned");
-  }
-}

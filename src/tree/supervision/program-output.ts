@@ -2,9 +2,9 @@
 import type { Socket } from "node:net";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
+import type { StandardStream } from "../../base/stream-handles.js";
 import type { EnvironmentSecrets } from "./environment-secrets.js";
 import { LineCopier } from "./line-copier.js";
-import type { StandardStream } from "./standard-streams.js";
 
 /** How much earlier output is kept, in characters. */
 const KEPT_LENGTH = 8_192;

@@ -14,6 +14,7 @@ import { type MessagePort, PortTransport } from "../transport/port-transport.js"
 import type { Clock, Random } from "../../base/time/clock.js";
 import type { Transport } from "../transport/transport.js";
 import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
+import { relayStandardError } from "../../base/logging/thread-lines.js";
 import { codeOf, propertyOf, textOf, toError, withCode } from "../../base/mishaps.js";
 import { onceSignal } from "../../base/repeated-signals.js";
 import { evidenceToPass, inheritEvidence } from "../crash/evidence-store.js";
@@ -98,6 +99,7 @@ export async function runChild(
   isCalled = true;
   tellBootsTo((boots) => channel.post(fromChild("booted", boots)));
   if (!isMainThread) watchThreadProcesses();
+  if (!isMainThread) relayStandardError();
   const life = new Life();
   const unlisten = channel.listen((received) => {
     const message = asToChild(received);

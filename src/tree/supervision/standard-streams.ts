@@ -9,17 +9,9 @@ import type { Readable } from "node:stream";
 import type { Worker } from "node:worker_threads";
 import { setTimeout as sleep } from "node:timers/promises";
 import { codeOf } from "../../base/mishaps.js";
-
-export type StandardStream = typeof process.stdout | typeof process.stderr;
-
-interface Handle {
-  setBlocking?(isBlocking: boolean): void;
-}
+import { ignoreErrors, setBlocking, STALLED_MS, type StandardStream } from "../../base/stream-handles.js";
 
 const RETRY_MAX_MS = 20;
-
-/** How long a reader that takes nothing keeps this process from exiting, in milliseconds. */
-const STALLED_MS = 5_000;
 
 /** Call it after the start and after the exit of a process that inherits this one's output. */
 export function keepOutputNonBlocking(): void {
@@ -44,12 +36,6 @@ export function tolerateClosedOutput(worker: Worker): void {
 function discardThreadOutput(source: Readable): void {
   if (threadOutputs.has(source)) process.nextTick(() => source.resume());
 }
-
-function ignoreErrors(stream: StandardStream): void {
-  if (!stream.listeners("error").includes(ignore)) stream.on("error", ignore);
-}
-
-function ignore(): void {}
 
 /** Resolves when the bytes are written, or lost because the output is closed. */
 export async function writeWithoutBlocking(stream: StandardStream, bytes: Buffer): Promise<void> {
@@ -92,12 +78,4 @@ function writeToStream(stream: StandardStream, bytes: Buffer): Promise<void> {
 
 async function untilDrained(stream: StandardStream): Promise<void> {
   while (stream.writableLength > 0) await sleep(1, undefined, { ref: false });
-}
-
-/** Returns false for a stream without this mode: a file, the output of a thread, or any on Windows. */
-function setBlocking(stream: StandardStream, isBlocking: boolean): boolean {
-  const handle = Reflect.get(stream, "_handle") as Handle | null | undefined;
-  if (process.platform === "win32" || handle?.setBlocking === undefined) return false;
-  handle.setBlocking(isBlocking);
-  return true;
 }

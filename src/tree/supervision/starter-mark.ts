@@ -3,11 +3,12 @@
  * managers, test runners, `node --watch`, tsx. They never say what is to run, and a program would wait for that for ever.
  */
 import { isMainThread, workerData } from "node:worker_threads";
+import { propertyOf } from "../../base/mishaps.js";
 
 /** The id of the process that forked this one. What a child starts itself inherits the variable, but has another parent. */
 const VARIABLE = "FRACTAL_TREE_PARENT_PID";
 
-/** `workerData` of a thread: nobody inherits that. */
+/** `workerData.mark` of a thread: nobody inherits that. */
 export const THREAD_MARK = "fractal-tree child";
 
 /** Variables for a process that is to be forked from this one. */
@@ -16,5 +17,5 @@ export function processMark(): Readonly<Record<string, string>> {
 }
 
 export function hasStarterMark(): boolean {
-  return isMainThread ? process.env[VARIABLE] === String(process.ppid) : workerData === THREAD_MARK;
+  return isMainThread ? process.env[VARIABLE] === String(process.ppid) : propertyOf(workerData, "mark") === THREAD_MARK;
 }

@@ -1,9 +1,11 @@
 /** Children in worker threads of this process. */
 import { fileURLToPath } from "node:url";
-import { Worker } from "node:worker_threads";
+import { Worker, type WorkerOptions } from "node:worker_threads";
+import { relayLines } from "../../base/logging/thread-lines.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { noteBoots, threadBoots } from "./boots.js";
-import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
+import { copyForChild, TO_THREAD } from "./child-values.js";
+import { environment, known, optionsOf, strings } from "./program-options.js";
 import { programUrl } from "./program-url.js";
 import { type RawExit, type SeparateChild, startSeparate } from "./separate-child.js";
 import { tolerateClosedOutput } from "./standard-streams.js";
@@ -42,7 +44,7 @@ export function workerThread(url: URL | string, options: WorkerThreadOptions = {
   const program = fileURLToPath(moduleUrl);
   known(optionsOf("workerThread", options), ["data", "argv", "execArgv", "env", "resourceLimits"]);
   const { execArgv, env = {}, resourceLimits } = options;
-  const data = cloneable("data", options.data);
+  const data = copyForChild("data", options.data, TO_THREAD);
   const argv = strings("argv", options.argv ?? []);
   environment("env", env);
   const given = {
@@ -53,11 +55,25 @@ export function workerThread(url: URL | string, options: WorkerThreadOptions = {
   return {
     start: async (context) => {
       context.signal.throwIfAborted();
-      const worker = new Worker(moduleUrl, { ...given, env: environment("env", env), workerData: THREAD_MARK });
-      tolerateClosedOutput(worker);
+      copyForChild("args", context.args, TO_THREAD);
+      const worker = startThread(moduleUrl, { ...given, env: environment("env", env) });
       return startSeparate(asSeparate(worker), telling(context, worker), { program, data, outlivesParent: false });
     },
   };
+}
+
+function startThread(moduleUrl: URL, options: WorkerOptions): Worker {
+  const relay = relayLines();
+  const workerData = { mark: THREAD_MARK, logPort: relay?.logPort };
+  try {
+    const worker = new Worker(moduleUrl, { ...options, workerData, transferList: relay ? [relay.logPort] : [] });
+    worker.once("exit", () => relay?.close());
+    tolerateClosedOutput(worker);
+    return worker;
+  } catch (error) {
+    relay?.close();
+    throw error;
+  }
 }
 
 /** The nodes of a thread end with this process, too, whose starter is told of them. */

@@ -199,7 +199,7 @@ describe.each(KINDS)("$name", ({ starter }) => {
 
   test("whose arguments cannot be cloned is a start that failed", async () => {
     const context = { ...contextFor(), args: { callback: () => {} } };
-    await expect(starter().start(context)).rejects.toThrow("could not be cloned");
+    await expect(starter().start(context)).rejects.toThrow("but args.callback is a function");
   });
 
   test("can be killed and stopped after its end", async () => {
