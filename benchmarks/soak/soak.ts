@@ -1,5 +1,5 @@
 /**
- * Half of what two processes can exchange at most, over NATS, for long: whether memory and latency stay as they were, and
+ * A third of what two processes can exchange at most, over NATS, for long: whether memory and latency stay as they were, and
  * nothing is lost. The time is cut into slices, after one that warms up; each ends with a line of what was seen, and
  * with plain requests between the same processes, one at a time: what they take longer is the host's.
  *
@@ -36,7 +36,8 @@ const PLANS: Readonly<Record<Length, Plan>> = {
 
 /** The greatest rate is sought with so many commands in flight. */
 const CALLERS = 1_024;
-const SHARE = 0.5;
+/** A call in a queue of `QUEUE_MAX` costs over twice as much. So at half of the peak rate, a backlog could not drain. */
+const SHARE = 1 / 3;
 /** Latencies of one slice that are kept, chosen at random. */
 const SAMPLES_MAX = 1 << 16;
 /** Of the worker, which grants as much credit: half a second of 262,144 a second. A host that stands still is no overload. */
@@ -56,7 +57,7 @@ const hostBound = (of: string, limit: number): Goal => ({ ...atMost(limit), floo
 
 export const soak: Bench = {
   name: "soak",
-  question: "Do memory and latency stay flat for long at half of the peak rate, and is nothing lost?",
+  question: "Do memory and latency stay flat for long at a third of the peak rate, and is nothing lost?",
   runs: 1,
   warmUps: 0,
   baseline: null,
@@ -71,7 +72,7 @@ export const soak: Bench = {
     [trend("p99")]: hostBound("p99", 1.2),
   },
   notes: [
-    "Queues hold half a second of the load: a host that stands still for a moment is no overload.",
+    "Queues hold about a second of the load: a host that stands still for a moment is no overload.",
     "Plain requests between the same processes, one at a time after each slice, are the floor of latency: what they take longer in the last third is the host's.",
     "Thirds are compared by the medians of their slices; one slice before them warms up.",
     "The heap is read after forced collections, before that warm-up and after the last slice. None is forced in between.",
