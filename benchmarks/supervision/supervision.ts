@@ -1,9 +1,11 @@
 /**
- * What a supervised child costs, beside Erlang/OTP and XState's `spawn`. Each system and size has a process of its own, and
- * none of them opens a socket.
+ * What a supervised child costs, beside Erlang/OTP and XState's `spawn`. Each system and size has a process of its own. Only
+ * the part `mass` opens a socket.
  */
+import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram } from "../harness/child-process.js";
+import type { MassInput } from "./mass-process.js";
 import { hasErlang, measureOtp } from "./otp.js";
 
 const FEW = 10_000;
@@ -14,13 +16,19 @@ const OURS = "fractal-tree";
 const SMALL_CONTEXT = "parent with a context of 600 B";
 const LARGE_CONTEXT = "parent with a context of 600 kB";
 const CONTEXT_ROUNDS = 1_000;
+const MASS_FEW = 1_000;
+/** The readings of each variant of the part `mass`. */
+const MASS_CASES = {
+  "all at once, listed": ["start", "crash and restart", "finish"],
+  "all at once, added over NATS": ["start", "crash and restart", "stop"],
+} as const;
 
 const FLAT: Goal = { of: "ratio", is: "<=", limit: 1.5, against: variantOf(OURS, FEW) };
 
 export const supervision: Bench = {
   name: "supervision",
   question: "What does a child cost among 10,000 and 100,000 under one supervisor, beside Erlang/OTP and XState?",
-  parts: ["children", "list"],
+  parts: ["children", "list", "mass"],
   runs: 1,
   warmUps: 0,
   long: { runs: 3 },
@@ -31,12 +39,14 @@ export const supervision: Bench = {
     [`${variantOf(OURS, MANY)}, add and remove`]: FLAT,
     [`${variantOf("one list", FEW)}, longest block`]: { of: "value", is: "<=", limit: 5 },
     [`${LARGE_CONTEXT}, sendParent`]: { of: "ratio", is: "<=", limit: 2, against: SMALL_CONTEXT },
+    ...Object.fromEntries(massGoals()),
   },
   notes: [
     "One `one_for_one` supervisor has dynamic children in its own process. Erlang/OTP runs `gen_server`s under `simple_one_for_one`, on one scheduler that does not spin. XState's parents have 100 children each.",
     "Restarts, additions and calls run one at a time, and their figure is the median of five batches. A block is the CPU time of one event-loop iteration, with the garbage collector's threads.",
     "Times are the CPU time of the whole process, for one child or one call. The heap is what remains after a collection.",
     "A burst restarts 50 children at once. A lone restart sleeps for its backoff, and mostly pays for cold caches.",
+    "In the variants `all at once`, children with machines start, crash and end together, with the default limits. Each crashed child has an event waiting. The NATS server's CPU time is left out.",
     "Machine nodes get their events from their parent, 500 at a time: all to one of them, or one to each.",
     "XState's `spawn` restarts nothing, and its call is a synchronous `send` and `getSnapshot`.",
     "Erlang/OTP is left out unless `erl` and `erlc` are installed (`erlang-base` on Debian).",
@@ -48,10 +58,32 @@ function variantOf(system: string, children: number): string {
   return `${system}, ${children.toLocaleString("en")} children`;
 }
 
+function* massGoals(): Generator<readonly [string, Goal]> {
+  for (const [system, cases] of Object.entries(MASS_CASES)) {
+    const goal = { ...FLAT, against: variantOf(system, MASS_FEW) };
+    for (const name of cases) yield [`${variantOf(system, FEW)}, ${name}`, goal];
+  }
+}
+
+function massSubjects(children: number): readonly Subject[] {
+  const measureMass = (servers: string | null): Promise<readonly Reading[]> =>
+    measureWith("mass-process.ts", { children, servers } satisfies MassInput);
+  const measureOverNats = async (): Promise<readonly Reading[]> => {
+    await using server = await startNatsServer();
+    return await measureMass(server.url);
+  };
+  return [
+    { variant: variantOf("all at once, listed", children), measure: () => measureMass(null) },
+    { variant: variantOf("all at once, added over NATS", children), measure: measureOverNats },
+  ];
+}
+
 async function stage({ operations, peers, part }: BenchOptions, measure: Measure): Promise<void> {
   const listed = operations ?? FEW;
   const list = { variant: variantOf("one list", listed), measure: () => measureIn("list-process.ts", listed) };
   if (part === "list") return await measure([list]);
+  const mass = (operations === null ? [MASS_FEW, FEW] : [operations]).flatMap(massSubjects);
+  if (part === "mass") return await measure(mass);
   const sizes = operations === null ? [FEW, MANY] : [operations];
   const machines = Math.min(operations ?? MACHINES, MACHINES);
   const subjectsOf = (system: string, measureAt: (children: number) => Promise<readonly Reading[]>): Subject[] =>
@@ -60,7 +92,7 @@ async function stage({ operations, peers, part }: BenchOptions, measure: Measure
   await measure([
     ...subjectsOf(OURS, (children) => measureIn("tree-process.ts", children)),
     { variant: variantOf("machine nodes", machines), measure: () => measureIn("machine-process.ts", machines) },
-    ...(part === undefined ? [list] : []),
+    ...(part === undefined ? [list, ...mass] : []),
     { variant: SMALL_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600, rounds }) },
     { variant: LARGE_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600_000, rounds }) },
     ...subjectsOf("XState", (children) => measureIn("xstate-process.ts", children)),
