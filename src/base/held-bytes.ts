@@ -7,6 +7,7 @@
  */
 import { types } from "node:util";
 import { isPlainPrototype } from "./realms.js";
+import { isSparse } from "./sparse-arrays.js";
 
 const SLOT_BYTES = 8;
 const PRIMITIVE_BYTES = 16;
@@ -92,6 +93,7 @@ class ByteCount {
 
   /** An item that was added or removed at the front has moved all others by the same distance. */
   #addItems(items: readonly unknown[], others: readonly unknown[], levels: number): void {
+    if (isSparse(items)) return this.#addFields(items, others, levels);
     this.bytes += SLOT_BYTES * items.length;
     if (this.#isOver) return;
     const middle = items.length >> 1;
@@ -99,8 +101,8 @@ class ByteCount {
     const distance = moved === -1 ? 0 : moved - middle;
     for (let at = 0; at < items.length && !this.#isOver; at++) {
       const item = items[at];
-      if (typeof item === "number") continue;
-      this.add(item, others[at + distance] === item ? item : others[at], levels);
+      const isFree = typeof item === "object" ? item === others[at + distance] : typeof item === "number";
+      if (!isFree) this.add(item, others[at], levels);
     }
   }
 

@@ -41,7 +41,7 @@ test("runs no getter or trap, and ends for a cycle and a sparse list", () => {
   cycle["left"] = cycle["right"] = cycle;
   expect(heldBytes(cycle)).toBeLessThan(1_000);
   expect(calls).toBe(0);
-  expect(heldBytes(Object.assign([], { 4_000_000_000: 1 }), { bytesMax: MB })).toBeGreaterThan(MB);
+  expect(heldBytes(Object.assign([], { 4_000_000_000: 1 }))).toBeLessThan(1_000);
 });
 
 test("a slow reader's buffer counts decoded data by its memory", async () => {

@@ -1,7 +1,7 @@
 /** The errors with which a node's machine answers its callers. */
 import type { MachineErrorCode } from "../../../../base/errors.js";
 import { isThrownData, textOf } from "../../../../base/mishaps.js";
-import { redactSecrets } from "../../../../base/secrets.js";
+import { redactedStart } from "../../../../base/secrets.js";
 import { sendableText } from "../../../protocol/fields.js";
 import { toStoredError } from "../../../protocol/stored-error.js";
 import { HandlerError } from "../../options/handler-error.js";
@@ -16,7 +16,7 @@ export function machineFailure(code: MachineErrorCode, problem: string): Handler
 
 /** The failure of a call whose event has crashed the machine. The data of a thrown object reaches the caller in `details`. */
 export function crashFailure(eventType: string, thrown: unknown): HandlerError {
-  const problem = `it crashed on the event ${eventType}: ${redactSecrets(textOf(thrown))}`;
+  const problem = `it crashed on the event ${eventType}: ${redactedStart(textOf(thrown))}`;
   if (!isThrownData(thrown)) return machineFailure("MACHINE_CRASHED", problem);
   const details = { problem: sendableText(problem), thrown: toStoredError(thrown).details };
   return new HandlerError("MACHINE_CRASHED", { message: problem, details });
