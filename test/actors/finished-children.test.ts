@@ -9,12 +9,11 @@ import {
   enqueueActions,
   forwardTo,
   sendTo,
-  setup,
 } from "xstate";
 import { REMOVAL_BATCH } from "../../src/tree/statechart/child-pruner.js";
 import { FINISHED_CHILDREN_KEPT as KEPT } from "../../src/tree/statechart/finished-children.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
-import { KINDS, runAs } from "./three-kinds.js";
+import { KINDS, machineOf, runAs } from "./three-kinds.js";
 
 ignoreStalls();
 
@@ -29,24 +28,28 @@ const jobs = (from: number, to: number): string[] => Array.from({ length: to - f
 function dispatcher(config: object = {}) {
   const seen = { ids: [] as string[] };
   const spawn = enqueueActions(({ event, enqueue }) => {
-    for (const id of event["ids"]) enqueue.spawnChild(event["src"] ?? "job", { id });
-    if (event["to"] !== undefined) enqueue.sendTo(event["to"], { type: "end" });
+    const { ids, src = "job", to } = event as AnyEventObject;
+    for (const id of ids) enqueue.spawnChild(src, { id });
+    if (to !== undefined) enqueue.sendTo(to, { type: "end" });
   });
   const look = assign(({ self }) => ((seen.ids = Object.keys(self.getSnapshot().children)), {}));
-  const tell = sendTo(({ event }) => event["to"], { type: "end" });
+  const tell = sendTo(({ event }) => (event as AnyEventObject)["to"], { type: "end" });
   const on = { spawn: { actions: spawn }, look: { actions: look }, tell: { actions: tell } };
-  const machine: AnyStateMachine = setup({ actors: { job, waiter } }).createMachine({
-    context: {},
-    on,
-    ...config,
-  } as never);
+  const machine = machineOf(
+    {
+      context: {},
+      on,
+      ...config,
+    },
+    { job, waiter },
+  );
   return { seen, machine };
 }
 
 function below(child: AnyStateMachine): AnyStateMachine {
   const forward = { actions: forwardTo("child") };
   const on = { spawn: forward, look: forward, tell: forward };
-  return setup({ actors: { child } }).createMachine({ invoke: { id: "child", src: "child" }, on } as never);
+  return machineOf({ invoke: { id: "child", src: "child" }, on }, { child });
 }
 
 const spawning = (ids: string[], more = {}): AnyEventObject => ({ type: "spawn", ids, ...more });

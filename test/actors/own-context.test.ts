@@ -1,13 +1,13 @@
 /** Each machine starts from its own copy of a literal `context`, however it is run. */
 import { describe, expect, it } from "vitest";
-import { type AnyActorLogic, type AnyStateMachine, assign, createMachine, forwardTo, setup, spawnChild } from "xstate";
+import { type AnyActorLogic, type AnyStateMachine, assign, forwardTo, spawnChild } from "xstate";
 import { createNode, machineAt } from "../../src/index.js";
 import { type Here, replayCrash, testActor, testNode } from "../../src/testing/index.js";
 import { actorKind } from "../../src/app.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
 import { crashOfChild } from "../testing/crashes/crashed.js";
 import { stage } from "../tree/machine-node/stage.js";
-import { KINDS, runAs } from "./three-kinds.js";
+import { KINDS, machineOf, runAs } from "./three-kinds.js";
 
 ignoreStalls();
 
@@ -24,20 +24,23 @@ function cart() {
   const crash = (): never => {
     throw new Error("told to crash");
   };
-  const machine: AnyStateMachine = createMachine({
+  const machine = machineOf({
     context: literal,
     on: { add: { actions: add }, crash: { actions: crash } },
-  } as never);
+  });
   return { literal, seen, machine };
 }
 
 function parentOf(child: AnyActorLogic, how: "invoke" | "spawn"): AnyStateMachine {
   const start =
     how === "invoke" ? { invoke: { id: "child", src: "child" } } : { entry: spawnChild("child", { id: "child" }) };
-  return setup({ actors: { child } }).createMachine({
-    ...start,
-    on: { add: { actions: forwardTo("child") } },
-  } as never);
+  return machineOf(
+    {
+      ...start,
+      on: { add: { actions: forwardTo("child") } },
+    },
+    { child },
+  );
 }
 
 const SHAPES: Record<string, (machine: AnyStateMachine) => AnyStateMachine> = {
@@ -66,12 +69,12 @@ describe.each(KINDS)("as a %s machine", (kind) => {
     const mark = assign(({ context }) => (seen.push(context["marks"].push("x")), {}));
     const spawnsSelf = { guard: () => seen.length === 1, actions: spawnChild("self", { id: "inner" }), target: "idle" };
     const states = { first: { always: [spawnsSelf, { target: "idle" }] }, idle: {} };
-    const machine: AnyStateMachine = createMachine({
+    const machine = machineOf({
       context: { marks: [] },
       entry: mark,
       initial: "first",
       states,
-    } as never);
+    });
     machine.implementations.actors["self"] = machine;
     await using running = await runAs(kind, machine, ["ann"]);
     await running.send("ann", { type: "unused" });
@@ -98,7 +101,7 @@ function oneShot() {
   const sizes = new Set<number>();
   const entry = assign(({ context }) => (sizes.add(context["items"].push("x")), {}));
   const states = { a: { on: { left: "b", right: "c" } }, b: {}, c: {} };
-  const machine: AnyStateMachine = createMachine({ context: literal, entry, initial: "a", states } as never);
+  const machine = machineOf({ context: literal, entry, initial: "a", states });
   return { literal, sizes, machine };
 }
 
@@ -126,7 +129,7 @@ it("starts a replayed machine and its children from the original", async () => {
     throw new Error("no price");
   });
   const entry = [spawnChild(child, { id: "child" }), fail];
-  const machine: AnyStateMachine = createMachine({ context: own, entry } as never);
+  const machine = machineOf({ context: own, entry });
   await expect(replayCrash(machine, await crashOfChild(machine, []))).rejects.toThrow("no price");
   expect([own.items, literal.items]).toEqual([[], []]);
 });

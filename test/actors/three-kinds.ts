@@ -1,5 +1,5 @@
 /** Runs one machine as a supervised machine, a live actor or a durable actor, behind one interface. */
-import type { AnyEventObject, AnyStateMachine } from "xstate";
+import { type AnyActorLogic, type AnyEventObject, type AnyStateMachine, createMachine } from "xstate";
 import { actorKind, liveKind, startApp } from "../../src/app.js";
 import { createNode, machineAt, memoryTransport } from "../../src/index.js";
 
@@ -11,6 +11,12 @@ export interface Running extends AsyncDisposable {
 }
 
 const HIDDEN = { publicContext: () => ({}) };
+
+/** Creates a machine without checking its types. */
+export function machineOf(config: object, actors: Record<string, AnyActorLogic> = {}): AnyStateMachine {
+  const machine: AnyStateMachine = createMachine({ ...config });
+  return machine.provide({ actors });
+}
 
 /** Starts one machine for each id. */
 export function runAs(kind: (typeof KINDS)[number], machine: AnyStateMachine, ids: string[]): Promise<Running> {

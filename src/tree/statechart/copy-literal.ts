@@ -68,13 +68,16 @@ function hasOnlyOrdinaryFields(value: object): boolean {
 /** A getter stays a getter, and reads the copy. What was frozen or sealed stays so. */
 function copyProperties(value: object, copying: Copying): object {
   const copy = Object.setPrototypeOf(Array.isArray(value) ? [] : {}, Object.getPrototypeOf(value) as object) as object;
-  copying.copies.set(value, copy);
+  return copying.filled(value, copy, fillProperties);
+}
+
+function fillProperties(value: object, copy: object, copying: Copying): void {
   for (const key of Reflect.ownKeys(value)) {
     const property = Object.getOwnPropertyDescriptor(value, key) as PropertyDescriptor;
     if ("value" in property) property.value = copying.copy(property.value);
     Object.defineProperty(copy, key, property);
   }
-  return Object.isExtensible(value) ? copy : Object.preventExtensions(copy);
+  if (!Object.isExtensible(value)) Object.preventExtensions(copy);
 }
 
 /** Two views of one buffer stay views of one buffer. A `Buffer` is left out, because its memory is a pool's. */

@@ -88,3 +88,13 @@ it("copies a frozen object whose parts can change, and keeps it frozen", () => {
   expect(copy.rows[0]).not.toBe(literal.rows[0]);
   expect([copy, copy.rows].map((each) => Object.isFrozen(each))).toEqual([true, true]);
 });
+
+it("copies a value of any depth, also a sealed one", () => {
+  type Link = { readonly next?: Link };
+  let literal: Link = {};
+  for (let depth = 0; depth < 20_000; depth++) literal = Object.seal({ next: literal });
+  let copy = copyLiteral(literal);
+  while (literal.next !== undefined) [literal, copy] = [literal.next, copy.next as Link];
+  expect(copy).toEqual({});
+  expect(copy).not.toBe(literal);
+});
