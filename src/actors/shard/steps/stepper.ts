@@ -15,7 +15,6 @@ import type { Meta } from "../../../tree/protocol/messages.js";
 import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
 import { type InvocationEntry, invocationName } from "../../statechart/durable-persist.js";
 import { alwaysStep } from "../../statechart/new-always.js";
-import { PrunedChildFailure } from "../../statechart/pruned-children.js";
 import { Publisher } from "../../statechart/publisher.js";
 import type { ActorPath } from "../../statechart/snapshot-codec.js";
 import { StepFailure } from "../../statechart/step-failure.js";
@@ -58,9 +57,6 @@ export interface StepperPort {
   /** Whether messages are stored beside the actor's row. */
   readonly hasOverflow: () => boolean;
 }
-
-/** How often one step is taken again because it sends to a child that was pruned. */
-const PRUNED_IDS_MAX = 1_000;
 
 /** How far a clock may be set back before an actor's `updatedAtMs` follows it. */
 const CLOCK_SKEW_MS = 60_000;
@@ -198,20 +194,11 @@ export class Stepper {
 
   /** Steps the machine from `base`, which is the head with changed bookkeeping. The caller adds the change. */
   attempt(input: StepInput, cause: Cause, base: ActorRecord = this.#head as ActorRecord): Change | StepFailure {
-    let outcome = this.#attempt(input, cause, base);
-    for (const ids: string[] = []; outcome instanceof PrunedChildFailure && ids.length < PRUNED_IDS_MAX;) {
-      ids.push(outcome.id);
-      outcome = this.#attempt(input, cause, base, ids);
-    }
-    return outcome;
-  }
-
-  #attempt(input: StepInput, cause: Cause, base: ActorRecord, prunedIds?: readonly string[]): Change | StepFailure {
     try {
       this.#activate();
       if (this.#actor === null) throw new Error(this.#head?.pause?.reason);
       const atMs = this.#timeAfter(base);
-      const result = this.#actor.step(input, atMs, prunedIds);
+      const result = this.#actor.step(input, atMs);
       const settled = input.type === "report" ? input.serial : undefined;
       return this.#changeOf(base, steppedBy(this.#context, result), result, atMs, cause, settled);
     } catch (thrown) {
