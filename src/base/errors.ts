@@ -15,6 +15,7 @@ import type { WorkflowState } from "../../machines/workflows/views.js";
 import { brandClasses } from "./brand.js";
 import type { GroupStatus } from "../../machines/workstreams/requests.js";
 import { propertyOf, textOf } from "./mishaps.js";
+import type { NodeTestReport } from "./node-test-report.js";
 import { redactSecrets } from "./secrets.js";
 
 export type ErrorCode =
@@ -950,7 +951,7 @@ export class ActorTestError extends FractalTreeError {
   }
 }
 
-/** A path of `testNode` or `nodePaths` has failed: the node differs from the model, or a check has thrown. */
+/** A path of `testNode` or `nodePaths` has failed: the node differs from the model, a check has thrown, or an event is misspelt or has no target. */
 export class NodeTestError extends FractalTreeError {
   override readonly name = "NodeTestError";
   declare readonly code: "NODE_TEST_FAILED";
@@ -961,11 +962,17 @@ export class NodeTestError extends FractalTreeError {
   readonly reason: string;
   /** The `seed` of `testNode`. */
   declare readonly seed?: number;
+  /** The report of `testNode`. If a step has failed, it covers only the paths until then, and lists no dead ends. */
+  declare readonly report?: NodeTestReport;
 
-  constructor(details: Pick<NodeTestError, "node" | "path" | "reason" | "seed">, options?: ErrorOptions) {
-    const { node, path, reason, seed } = details;
+  /** `lines` are the steps as the message shows them, by default those of `path`. */
+  constructor(
+    details: Pick<NodeTestError, "node" | "path" | "reason" | "seed"> & { readonly lines?: readonly string[] },
+    options?: ErrorOptions,
+  ) {
+    const { node, path, lines = path, reason, seed } = details;
     const withSeed = seed === undefined ? "" : ` (seed ${seed})`;
-    const steps = path.map((step, place) => `  ${place + 1}. ${step}\n`).join("");
+    const steps = lines.map((step, place) => `  ${place + 1}. ${step}\n`).join("");
     const advice = seed === undefined ? "" : "\nTo run only this path, pass this text as the option replay.";
     super("NODE_TEST_FAILED", `node ${node} fails on this path${withSeed}:\n${steps}${reason}${advice}`, options);
     if (seed !== undefined) this.seed = seed;

@@ -169,9 +169,9 @@ describe("an event for a child that never exists", () => {
     on: { go: { actions: [sendToNode("valve", { type: "open" }), sendToNode("vlave.seal", { type: "open" })] } },
   };
 
-  it("is named", async () => {
-    const report = await reportOf(config, samples("go"), { children: [{ id: "valve" }] });
-    expect(report.unknownTargets).toEqual(["a.b.vlave"]);
+  it("is named in the report of the failure", async () => {
+    const test = reportOf(config, samples("go"), { children: [{ id: "valve" }] });
+    await expect(test).rejects.toMatchObject({ report: { unknownTargets: ["a.b.vlave"] } });
   });
 
   it("is named for a node whose children all join by themselves", async () => {

@@ -142,6 +142,8 @@ export class HostedActor {
   #optionsOf(here: Here): Here & { readonly logger: Logger } {
     const note = (fields: object, text: string): void => {
       const event = propertyOf(fields, "event");
+      // Only a likely misspelling is a warning.
+      if (event === "machine.unknownEvent") return this.#errors.failed("an event is misspelt", new Error(text));
       if (event !== "actor.actionFailed" && (event !== "actor.retrying" || this.#isRetryExpected)) return;
       this.#errors.failed(text, propertyOf(fields, "err"));
     };

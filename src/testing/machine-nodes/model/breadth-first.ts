@@ -12,7 +12,7 @@ import type { Path } from "../learned-graph.js";
 import type { MachineRun } from "../machine-run.js";
 import type { MachineTestSettings, SentEvent } from "../options.js";
 import { DEVIATIONS_MAX } from "../race-steps.js";
-import type { ModelReport } from "../report.js";
+import type { ModelReport } from "../../../base/node-test-report.js";
 import { Model } from "./model.js";
 import type { Move } from "./moves.js";
 import { StateKeys } from "./state-keys.js";

@@ -12,7 +12,7 @@ import type { Explorer } from "../explorer.js";
 import type { Path } from "../learned-graph.js";
 import type { MachineRun } from "../machine-run.js";
 import type { MachineTestSettings } from "../options.js";
-import type { ModelReport } from "../report.js";
+import type { ModelReport } from "../../../base/node-test-report.js";
 import { BreadthFirstSearch } from "./breadth-first.js";
 
 const SUSPECTS_MAX = 100;

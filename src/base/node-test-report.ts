@@ -1,6 +1,6 @@
-/** What a passing `testNode` returns. This file imports nothing, because the explorer's types need `@types/node`. */
+/** What `testNode` returns, and what its error holds. It stands here because `NodeTestError` needs the type. */
 
-/** What a passing `testNode` has covered. An entry about a descendant begins with its path: `shop.order.payment: charging`. */
+/** What `testNode` has covered. An entry about a descendant begins with its path: `shop.order.payment: charging`. */
 export interface NodeTestReport {
   /** How many runs it has made, each with a new node. */
   readonly paths: number;
@@ -13,7 +13,7 @@ export interface NodeTestReport {
   readonly untaken: readonly string[];
   /** The states in which a healthy node can get stuck: no sample, outcome or timer leaves them. */
   readonly deadEnds: readonly string[];
-  /** The paths of the children that a machine has sent events to, and that have existed on no path. */
+  /** The children and actors that were sent events, but have existed on no path. In a passing test, they may join from outside. */
   readonly unknownTargets: readonly string[];
   /** If the report has a gap, the user's actors without a stand-in that have outlasted a step. They may be its cause. */
   readonly withoutStandIn: readonly string[];
@@ -21,13 +21,13 @@ export interface NodeTestReport {
   readonly isComplete: boolean;
   /** A path to each of the `deadEnds`, as a text that `replay` takes. */
   readonly deadEndPaths: Readonly<Record<string, string>>;
-  /** The events between machines for which the receiver has no transition in any state. */
+  /** The events between machines for which the receiver has no transition in any state. A likely misspelling fails the test. */
   readonly unknownEvents: readonly string[];
   /** Only with `outside`. */
   readonly model?: ModelReport;
 }
 
-/** What the model of a passing `testNode` with `outside` has done. */
+/** What the model of a `testNode` with `outside` has done. */
 export interface ModelReport {
   readonly steps: number;
   readonly states: number;
