@@ -65,7 +65,8 @@ it("creates a durable actor of a bare kind only for an event with create", async
   const actors = [actorKind("card", cardMachine({ countsOnce: true }))];
   const options = { subtree: true, events, actors, maxSteps: 50 };
   expect((await testNode(turnstile({ create: {} }), options)).unreached).toEqual([]);
-  expect((await testNode(turnstile(), options)).unreached).toEqual(["open"]);
+  const report = { unreached: ["open"], unknownTargets: ["card/c-1"] };
+  await expect(testNode(turnstile(), options)).rejects.toMatchObject({ report });
 });
 
 it.each([
