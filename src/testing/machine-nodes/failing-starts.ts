@@ -7,13 +7,13 @@
 import { DependencyDownError } from "../../base/errors.js";
 import { wrappedStarters } from "../../tree/node/owned-children/replaced-starters.js";
 import { lastToken, parentPath } from "../../tree/protocol/path.js";
+import { describeMachine } from "../../tree/statechart/describe.js";
 import type { Starter } from "../../tree/supervision/starter.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import { isDeclared } from "../nodes/added-children.js";
 import type { TestTree } from "../nodes/test-tree.js";
 import type { Member, RunMachines } from "./run-machines.js";
 import type { RunStep } from "./run-step.js";
-import { transitionsOf } from "./transitions.js";
 
 const CHILD_FAILED = "node.childFailed";
 /** Long enough for the children that a step has listed to begin their starts. */
@@ -107,7 +107,7 @@ export class FailingStarts {
 }
 
 function handlesFailures({ machine }: Member): boolean {
-  return transitionsOf(machine.original).some(({ eventType }) => eventType === CHILD_FAILED);
+  return describeMachine(machine.original).transitions.some(({ event }) => event === CHILD_FAILED);
 }
 
 /** Undefined for a child that its supervisor has forgotten. */
