@@ -81,6 +81,7 @@ describe("without a reader", () => {
       { machineOptions: { publicContext: () => ({ count: ++views }) } },
     );
     await settled(remote.get());
+    await settled(remote.until(() => true));
     const reached = remote.until("flashing");
     const stop = new AbortController();
     counts(remote.watch({ signal: stop.signal }));
@@ -160,6 +161,26 @@ describe("a watcher", () => {
     world.network.heal();
     await world.run(30_000);
     expect(seen).toEqual(upTo(25));
+  });
+
+  test("gets the changes that it has missed while the node between them was stopped", async () => {
+    const { world, add } = stage();
+    const { machine, shoot } = camera();
+    const children = [{ id: "camera" }, { id: "panel" }];
+    const root = add("studio", { children });
+    add("studio.camera", { machine });
+    const panel = add("studio.panel");
+    await world.run(10_000);
+    const seen = counts(machineAt(panel, "studio.camera").watch());
+    await world.run(1_000);
+    void root.stop();
+    for (let second = 0; second < 20; second++) {
+      await world.run(1_000);
+      shoot(1, 10);
+    }
+    world.process("second", (here) => createNode({ path: "studio", ...here, logger: "silent", children }));
+    await world.run(30_000);
+    expect(seen).toEqual(upTo(20));
   });
 
   test("that waits for a state gets it, although the machine has left it between two questions", async () => {

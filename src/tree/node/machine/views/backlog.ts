@@ -36,7 +36,6 @@ export type ChangeTest = (change: Change) => boolean;
 interface Cursor {
   readonly after: number;
   readonly untilMs: number;
-  isCancelled: boolean;
 }
 
 interface AwaitedState {
@@ -86,7 +85,7 @@ export class Backlog {
   /** Keeps the changes after a step for a watcher whose question is answered within `waitMs`. */
   expect(watcher: string, after: number, waitMs: number): void {
     this.#removeCursor(watcher);
-    this.#cursors.set(watcher, { after, untilMs: this.#core.now() + waitMs + GAP_MS, isCancelled: false });
+    this.#cursors.set(watcher, { after, untilMs: this.#core.now() + waitMs + GAP_MS });
     this.#count(after, 1);
     this.#trim();
   }
@@ -97,12 +96,7 @@ export class Backlog {
     this.#awaited.set(key, { isReached, untilMs });
   }
 
-  /** A cancelled watcher is never late. Its cursor stays for the gap, because a node on the way may have cancelled. */
-  cancel(watcher: string): void {
-    const cursor = this.#cursors.get(watcher);
-    if (cursor !== undefined) cursor.isCancelled = true;
-  }
-
+  /** A watcher that is forgotten is never late. */
   forget(watcher: string): void {
     if (this.#removeCursor(watcher)) this.#trim();
   }
@@ -168,10 +162,10 @@ export class Backlog {
     if (nowMs < this.#sweepAtMs) return;
     this.#sweepAtMs = nowMs + SWEEP_MS;
     for (const [key, { untilMs }] of this.#awaited) if (untilMs <= nowMs) this.#awaited.delete(key);
-    for (const [watcher, { untilMs, isCancelled }] of this.#cursors) {
+    for (const [watcher, { untilMs }] of this.#cursors) {
       if (untilMs > nowMs) continue;
       this.#removeCursor(watcher);
-      if (!isCancelled) this.#lateUntilMs = Math.max(this.#lateUntilMs, untilMs + LATE_MS);
+      this.#lateUntilMs = Math.max(this.#lateUntilMs, untilMs + LATE_MS);
     }
   }
 

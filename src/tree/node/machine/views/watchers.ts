@@ -2,6 +2,8 @@
  * Answers the questions of `get`, `until` and `watch` for a node's machine, and holds those that wait for a change.
  *
  * MWA1. A watcher gets every change in order, unless it stops asking or falls behind by more than the backlog holds.
+ * MWA2. A cancelled question does not end a watch, because a node on the way cancels when it stops. A question with
+ *       `hasEnded` does.
  */
 import { whenAborted } from "../../../../base/async/abort.js";
 import { InvalidOptionError } from "../../../../base/errors.js";
@@ -99,6 +101,7 @@ export class Watchers {
     const after = this.#positionOf(question);
     this.#forgetWatchers();
     this.#watchers?.delete(watcher);
+    if (question.hasEnded === true) return this.#endWatch(watcher, after); // MWA2
     const isWatch = states === undefined && watcher !== "";
     if (isWatch) this.#keepChangesFor(question, after);
     const found = this.#firstChange(question, after);
@@ -107,18 +110,22 @@ export class Watchers {
     const { change: first, seen } =
       found === undefined ? await this.#nextChange(states, waitMs, signal) : { change: found, seen: after };
     // The answer may be lost, so its changes stay until the next question.
-    if (isWatch) this.#backlog?.expect(watcher, after, 0);
+    if (isWatch && !signal.aborted) this.#backlog?.expect(watcher, after, 0);
     try {
       const answer: Answer =
         first === null ? { after: Math.max(after, seen), views: [] } : this.#answer(first, isWatch);
       const asksAgain = answer.status === undefined ? watcher !== "" : isWatch && answer.status === "active";
       if (asksAgain && !signal.aborted) this.#expectQuestion(watcher);
-      if (signal.aborted) this.#backlog?.cancel(watcher);
       return encodeFollowAnswer({ boot: this.#core.boot, after: answer.after }, answer.views);
     } catch (error) {
       this.#backlog?.forget(watcher);
       throw error;
     }
+  }
+
+  #endWatch(watcher: string, after: number): EncodedResult {
+    this.#backlog?.forget(watcher);
+    return encodeFollowAnswer({ boot: this.#core.boot, after }, []);
   }
 
   #needBacklog(): Backlog {
