@@ -48,11 +48,20 @@ function guard(logic: AnyActorLogic): AnyActorLogic {
   const own: AnyActorLogic = {
     getInitialSnapshot: logic.getInitialSnapshot.bind(logic),
     getPersistedSnapshot: logic.getPersistedSnapshot?.bind(logic),
-    start: (snapshot, scope) => logic.start?.(snapshot, { ...scope, emit: (event) => emitChecked(scope, event) }),
+    start: (snapshot, scope) => startLogic(logic, snapshot, scope),
     transition: (before: Snapshot<unknown>, event: AnyEventObject, scope) => step(logic, before, event, scope),
   };
   if (logic.restoreSnapshot !== undefined) own.restoreSnapshot = logic.restoreSnapshot.bind(logic);
   return Object.setPrototypeOf(own, logic) as AnyActorLogic;
+}
+
+function startLogic(logic: AnyActorLogic, snapshot: Snapshot<unknown>, scope: AnyActorScope): void {
+  try {
+    logic.start?.(snapshot, { ...scope, emit: (event) => emitChecked(scope, event) });
+  } catch (thrown) {
+    failedActors.add(scope.self); // GIN2
+    throw thrown;
+  }
 }
 
 function step(logic: AnyActorLogic, before: Snapshot<unknown>, event: AnyEventObject, scope: AnyActorScope): unknown {

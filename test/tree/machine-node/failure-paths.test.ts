@@ -46,6 +46,21 @@ describe("an invocation", () => {
     expect(await settled(feed.get())).toMatchObject({ value: "online" });
   });
 
+  it("sends nothing after it has thrown in its start", async () => {
+    const closes: (() => void)[] = [];
+    const line = fromCallback(({ sendBack }) => {
+      closes.push(() => sendBack({ type: "closed" }));
+      slip();
+    });
+    const states = { first: { invoke: { src: line, onError: "spare" } }, spare: { on: { closed: "off" } }, off: {} };
+    const { add, world, settled } = stage();
+    const feed = machineAt(add("feed", { machine: createMachine({ initial: "first", states }) }), "feed");
+    await world.run(100);
+
+    closes[0]?.();
+    expect(await settled(feed.get())).toMatchObject({ value: "spare" });
+  });
+
   it("can remove an abort listener, and adds one only once", async () => {
     const [kept, removed, handleEvent] = [vi.fn(), vi.fn(), vi.fn()];
     const upload = fromPromise(({ signal }) => {
