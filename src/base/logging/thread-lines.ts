@@ -12,12 +12,15 @@ import { beforeExitFlush } from "./exit-flush.js";
 type Line = string | Uint8Array;
 type Posted = readonly [name: StreamName, line: Line];
 
+/** The key of the port in `workerData`. A thread that the user starts may have a `logPort` of its own. */
+export const LOG_PORT = "fractal-tree.logPort";
+
 export interface LineOutput {
   write(line: Line): void;
 }
 
 export interface LineRelay {
-  /** To be transferred to the thread as `workerData.logPort`. */
+  /** To be transferred to the thread as `workerData[LOG_PORT]`. */
   readonly logPort: MessagePort;
   /** Writes the remaining lines of a thread that has ended. */
   readonly close: () => void;
@@ -26,7 +29,7 @@ export interface LineRelay {
 /** Returns where this thread's lines go, or null in a thread that the user has started. */
 export function openLines(name: StreamName): LineOutput | null {
   if (isMainThread) return outputTo(name);
-  const port = (workerData as { readonly logPort?: unknown } | null | undefined)?.logPort;
+  const port = (workerData as { readonly [LOG_PORT]?: unknown } | null | undefined)?.[LOG_PORT];
   if (!(port instanceof MessagePort)) return null;
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, no window
   return { write: (line) => port.postMessage([name, line] satisfies Posted) };

@@ -1,7 +1,7 @@
 /** Children in worker threads of this process. */
 import { fileURLToPath } from "node:url";
 import { Worker, type WorkerOptions } from "node:worker_threads";
-import { relayLines } from "../../base/logging/thread-lines.js";
+import { LOG_PORT, relayLines } from "../../base/logging/thread-lines.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { noteBoots, threadBoots } from "./boots.js";
 import { copyForChild, TO_THREAD } from "./child-values.js";
@@ -64,7 +64,7 @@ export function workerThread(url: URL | string, options: WorkerThreadOptions = {
 
 function startThread(moduleUrl: URL, options: WorkerOptions): Worker {
   const relay = relayLines();
-  const workerData = { mark: THREAD_MARK, logPort: relay?.logPort };
+  const workerData = { mark: THREAD_MARK, [LOG_PORT]: relay?.logPort };
   try {
     const worker = new Worker(moduleUrl, { ...options, workerData, transferList: relay ? [relay.logPort] : [] });
     worker.once("exit", () => relay?.close());

@@ -1,9 +1,10 @@
 /** The last log lines reach a reader that takes nothing until the program is ending. */
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { needsPosix } from "../../support/needs-posix.js";
 import { programUrl } from "./program-url.js";
@@ -56,6 +57,11 @@ it("drops lines beyond its bound, and counts them", async () => {
   const written = events.filter(({ event }) => event === "handler.failed").length;
   expect(Buffer.byteLength(stdout)).toBeLessThan(17 * 2 ** 20);
   expect(events.at(-1)).toMatchObject({ event: "log.dropped", count: count - written });
+});
+
+it("writes to stdout in a thread of the user's that has a logPort of its own", async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [fileURLToPath(programUrl("own-log-port.mjs"))]);
+  expect(stdout).toContain('"state.changed"');
 });
 
 it("exits with its own code although the reader never reads", async () => {
