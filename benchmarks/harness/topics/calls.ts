@@ -59,9 +59,9 @@ export const CALLS: Topic = {
     },
     {
       name: "soak",
-      answer:
-        "Memory stays flat, and no call is lost. Latency does not stay flat: in two of three runs the worker fell behind for seconds, and refused some calls as overloaded.",
-      method: "Each run lasts 36 seconds and has nine slices, with no forced garbage collection between them.",
+      answer: "Memory stays flat, no call is lost or refused, and the worker keeps up in every slice.",
+      method:
+        "Each run lasts 36 seconds and has nine slices, with no forced garbage collection between them. The worker's `queueMax` is 131,072. A call in so deep a queue costs over twice as much, so at half of the peak rate a backlog may not drain.",
       figures: [
         ["Calls", "rate", { peak: "peak rate" }],
         ["Calls lost", "lost commands"],
