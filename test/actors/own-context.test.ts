@@ -1,6 +1,6 @@
 /** Each machine starts from its own copy of a literal `context`, however it is run. */
 import { describe, expect, it } from "vitest";
-import { type AnyActorLogic, type AnyStateMachine, assign, forwardTo, spawnChild } from "xstate";
+import { type AnyActorLogic, type AnyStateMachine, assign, enqueueActions, forwardTo, spawnChild } from "xstate";
 import { createNode, machineAt } from "../../src/index.js";
 import { type Here, replayCrash, testActor, testNode } from "../../src/testing/index.js";
 import { actorKind } from "../../src/app.js";
@@ -62,6 +62,34 @@ describe.each(KINDS)("as a %s machine", (kind) => {
     await running.send("bob", { type: "add", sku: "book" });
     expect(seen).toEqual(["1 ring", "1 book"]);
     expect(literal).toEqual(cart().literal);
+  });
+
+  it.each<[string, (literal: object) => unknown]>([
+    ["an empty constant", () => assign({ basket: { items: [] } })],
+    ["the literal", (literal) => assign(literal as never)],
+    ["a function that returns the literal", (literal) => assign(() => literal as never)],
+    ["an enqueued assign", (literal) => enqueueActions(({ enqueue }) => enqueue.assign(literal as never))],
+  ])("a reset with %s shares nothing", async (_, resetTo) => {
+    const { literal, seen, machine } = cart();
+    const add = { actions: [resetTo(literal), (machine.config.on as never)["add"]["actions"]] };
+    await using running = await runAs(kind, machineOf({ context: literal, on: { add } }), ["ann", "bob"]);
+    await running.send("ann", { type: "add", sku: "ring" });
+    await running.send("bob", { type: "add", sku: "book" });
+    expect(seen).toEqual(["1 ring", "1 book"]);
+    expect(literal).toEqual(cart().literal);
+  });
+
+  it("an assigned member of an enum stays the same object", async () => {
+    const express = { name: "express", days: 1 };
+    const seen: boolean[] = [];
+    const compare = assign(({ context }) => (seen.push(context["mode"] === express), {}));
+    const machine = machineOf({
+      context: { items: [] },
+      on: { add: { actions: [assign({ mode: express }), compare] } },
+    });
+    await using running = await runAs(kind, machine, ["ann"]);
+    await running.send("ann", { type: "add" });
+    expect(seen).toEqual([true]);
   });
 
   it("a machine that spawns itself in its first step gives the child the original", async () => {

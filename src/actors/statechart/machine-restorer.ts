@@ -8,6 +8,7 @@ import {
   isMachineSnapshot,
   type Snapshot,
 } from "xstate";
+import { copyAssignedConstants } from "../../tree/statechart/assigned-constants.js";
 import { isMachine } from "../../tree/statechart/describe.js";
 import { stateById } from "./fit.js";
 import { isListedSource, type ListedActors, listedLogic, ownMisfitOf } from "./listed-actors.js";
@@ -31,6 +32,7 @@ export function restoreMachine(
   const bare = { status, value, output, error, children, context: {} };
   const isWrapped = !isMachine(logic);
   const restored = restoreWith(logic, isWrapped ? { ...stored, ...bare, context, historyValue: {} } : bare, scope);
+  copyAssignedConstants(restored.machine);
   const { src, id } = scope.self;
   if (status === "active" && (isWrapped || (typeof src === "string" && isListedSource(src)))) {
     const misfit = ownMisfitOf(restored.machine, stored);

@@ -10,6 +10,7 @@ import {
   isMachineSnapshot,
 } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
+import { copyAssignedConstants } from "./assigned-constants.js";
 import { copyLiteral } from "./copy-literal.js";
 import { isMachine } from "./describe.js";
 
@@ -22,6 +23,7 @@ const LITERAL = Symbol("literal context");
 export function initialSnapshotOf(logic: AnyActorLogic, scope: AnyActorScope, input: unknown): unknown {
   // Logic that extends or spreads a machine has that machine's root, and its bound methods.
   const machine = propertyOf(propertyOf(logic, "root"), "machine");
+  if (isMachine(machine)) copyAssignedConstants(machine);
   if (!isMachine(machine) || Object.isFrozen(machine)) return withOwnFields(logic.getInitialSnapshot(scope, input));
   const literal = literalOf(machine);
   if (literal === undefined) return logic.getInitialSnapshot(scope, input);
