@@ -182,7 +182,7 @@ test("a reader skips the batch that a worker repeats at the actor's next host", 
     { run: "r", offset: 1 },
     false,
   );
-  follower.receive({ known: [] }, 0);
-  for (const offset of [1, 2]) follower.receive({ run: "r", offset, invocation: "reply", event: { type: "token" } }, 0);
+  follower.receive({ known: [] });
+  for (const offset of [1, 2]) follower.receive({ run: "r", offset, invocation: "reply", event: { type: "token" } });
   expect(offsets).toEqual([2]);
 });

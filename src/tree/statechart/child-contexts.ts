@@ -19,7 +19,7 @@ export class ChildContexts {
 
   constructor(system: AnyActor["system"]) {
     const relaying = system as unknown as RelayingSystem;
-    const relay = relaying["_relay"];
+    const relay = relaying["_relay"].bind(system);
     relaying["_relay"] = (source, target, event) => {
       if (source !== undefined && this.#isExpired(source)) runDetached(() => relay(source, target, event));
       else relay(source, target, event);

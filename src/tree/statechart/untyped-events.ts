@@ -12,6 +12,8 @@ import { isMachine } from "./describe.js";
 
 type Relay = (source: AnyActorRef | undefined, target: AnyActorRef, event: AnyEventObject) => void;
 
+const RELAY = Symbol("XState's relay");
+
 export function hasType(event: unknown): event is AnyEventObject {
   return typeof propertyOf(event, "type") === "string";
 }
@@ -34,12 +36,12 @@ export function untypedError(event: unknown): TypeError {
 
 /** Gives stand-ins to the actors of this system and to its inspectors. */
 export function guardRelayOf(system: AnyActor["system"]): void {
-  const relay = Reflect.get(system, "_relay") as Relay;
-  Reflect.set(system, "_relay", relayWithType.bind(undefined, relay));
+  Object.assign(system, { [RELAY]: Reflect.get(system, "_relay") as Relay, _relay: relayWithType });
 }
 
-function relayWithType(relay: Relay, ...[source, target, event]: Parameters<Relay>): void {
-  relay(source, target, hasType(event) || canTake(target, event) ? event : withType(event));
+/** All systems share it, because a replica may run tens of thousands. */
+function relayWithType(this: { [RELAY]: Relay }, ...[source, target, event]: Parameters<Relay>): void {
+  this[RELAY](source, target, hasType(event) || canTake(target, event) ? event : withType(event));
 }
 
 /** As in XState, other logic than a machine takes any value but null and undefined. */

@@ -42,7 +42,7 @@ describe("an invocation", () => {
     await settled(feed.send({ type: "write" }));
 
     expect(closes).toHaveLength(1);
-    closes[0]();
+    closes[0]?.();
     expect(await settled(feed.get())).toMatchObject({ value: "online" });
   });
 

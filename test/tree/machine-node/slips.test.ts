@@ -130,7 +130,10 @@ describe.each(["supervised", "live", "durable"] as const)("in a %s machine", (ki
     const expected =
       (kind === "durable" ? slip.durable : undefined) ?? slip.insteadOfExit ?? (await inPlainXState(slip));
     const [made, kit, onUpload] = [await tree({ host: tools }), kitOf(), vi.fn()];
-    const [machine, sibling] = await KINDS[kind]({ ...made, tools }, parentOf(slip, kit), siblingOf(onUpload));
+    const [machine, sibling] = (await KINDS[kind]({ ...made, tools }, parentOf(slip, kit), siblingOf(onUpload))) as [
+      Running,
+      Running,
+    ];
     await sibling.send("upload");
 
     const outcome = await outcomeOf(machine, async () => {

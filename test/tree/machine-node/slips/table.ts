@@ -85,12 +85,12 @@ function source(
   subscribe: (observer: Required<Observer<unknown>>) => unknown,
   unsubscribe: () => void = () => {},
 ): never {
-  return { subscribe: (observer: unknown) => (subscribe(observer), { unsubscribe }) } as never;
+  return { subscribe: (observer: never) => (subscribe(observer), { unsubscribe }) } as never;
 }
 
 const PROMISES: Slip[] = [
   { name: "throws at once", child: () => promise(slip) },
-  { name: "emits null", child: () => promise(async (args) => args.emit(null)) },
+  { name: "emits null", child: () => promise(async (args) => args.emit(null as never)) },
   ...[slip, rejecting].map((listener) => ({
     name: `has an abort listener that is ${listener.name}`,
     child: () => promise(({ signal }) => (signal.addEventListener("abort", listener), never())),
@@ -117,7 +117,7 @@ const CALLBACKS: Slip[] = [
   { name: "has a cleanup that rejects", child: () => callback(() => rejecting), insteadOfExit: "working, left" },
   {
     name: "emits null later",
-    child: (kit) => callback((args) => (kit.later(() => args.emit(null)), kit.cleanup)),
+    child: (kit) => callback((args) => (kit.later(() => args.emit(null as never)), kit.cleanup)),
     insteadOfExit: "handled",
   },
   ...[slip, rejecting].map((observer) => ({
@@ -144,7 +144,7 @@ const OBSERVABLES: Slip[] = [fromObservable, fromEventObservable].flatMap((from)
 
 const TRANSITIONS: Slip[] = [
   { name: "throws for its first state", child: () => fromTransition((state) => state, slip) },
-  { name: "emits null", child: () => fromTransition((_, __, scope) => scope.emit(null as never), undefined) },
+  { name: "emits null", child: () => fromTransition((_, __, scope) => void scope.emit(null as never), undefined) },
 ];
 
 const MACHINES: Slip[] = [
@@ -201,10 +201,13 @@ function sending(what: string, value: unknown): Slip[] {
     machine: () => machine({}),
   };
   return [
-    { name: `a callback sends back ${what} at once`, child: () => callback(({ sendBack }) => sendBack(value)) },
+    {
+      name: `a callback sends back ${what} at once`,
+      child: () => callback(({ sendBack }) => sendBack(value as never)),
+    },
     {
       name: `a callback sends back ${what} later`,
-      child: (kit) => callback(({ sendBack }) => (kit.later(() => sendBack(value)), kit.cleanup)),
+      child: (kit) => callback(({ sendBack }) => (kit.later(() => sendBack(value as never)), kit.cleanup)),
     },
     {
       name: `an observable sends ${what}`,
