@@ -79,6 +79,15 @@ describe.each(KINDS)("as a %s machine", (kind) => {
     expect(literal).toEqual(cart().literal);
   });
 
+  it.skipIf(kind === "durable")("the match of a regular expression keeps its groups", async () => {
+    const seen: unknown[] = [];
+    const read = assign(({ context }) => (seen.push(context["match"].groups.verb), {}));
+    const machine = machineOf({ context: { match: /(?<verb>\w+)/.exec("open") }, on: { add: { actions: read } } });
+    await using running = await runAs(kind, machine, ["ann"]);
+    await running.send("ann", { type: "add" });
+    expect(seen).toEqual(["open"]);
+  });
+
   it("an assigned member of an enum stays the same object", async () => {
     const express = { name: "express", days: 1 };
     const seen: boolean[] = [];

@@ -10,6 +10,8 @@ import { isActorRef } from "./plain-context.js";
 
 type ViewClass = new (buffer: ArrayBufferLike, byteOffset: number, length: number) => ArrayBufferView;
 
+const SEARCHED_ITEMS_MAX = 100;
+
 /** The objects that have proved constant, so that a large table is searched only once. */
 const constants = new WeakSet<object>();
 
@@ -27,7 +29,8 @@ function copySpecial(value: object, copying: Copying): unknown {
   if (types.isArrayBuffer(value)) return value.slice(0);
   if (!isRecordOrArray(value)) return undefined;
   if (isNoData(value) || isConstant(value)) return value;
-  const isOrdinary = Object.isExtensible(value) && (Array.isArray(value) || hasOnlyOrdinaryFields(value));
+  const isOrdinary =
+    Object.isExtensible(value) && (Array.isArray(value) ? !hasNamedField(value) : hasOnlyOrdinaryFields(value));
   return isOrdinary ? undefined : copyProperties(value, copying);
 }
 
@@ -55,6 +58,11 @@ function isConstant(root: object): boolean {
   }
   constants.add(root);
   return true;
+}
+
+/** As the match of a regular expression has. Listing the keys of a long array would slow every start. */
+function hasNamedField(items: readonly unknown[]): boolean {
+  return items.length <= SEARCHED_ITEMS_MAX && /\D/.test(Object.keys(items).at(-1) ?? "");
 }
 
 /** Whether a spread would keep all that there is to the object. */
