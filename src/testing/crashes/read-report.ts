@@ -1,8 +1,13 @@
 /** Finds a crash report in what a user has saved, and checks its form. No error quotes a value, which may be a customer's. */
-import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { isPlainPrototype } from "../../base/realms.js";
-import { type CrashReport, EARLIER_STEPS_MAX, REPORT_DEPTH_MAX } from "../../tree/crash/crash-report.js";
+import {
+  type CrashedStep,
+  type CrashReport,
+  EARLIER_STEPS_MAX,
+  REPORT_DEPTH_MAX,
+} from "../../tree/crash/crash-report.js";
+import { badReport } from "../../tree/crash/replay/bad-report.js";
 
 /** About the most characters of a report with the user's stand-ins. */
 const LENGTH_MAX = 1_000_000;
@@ -15,42 +20,61 @@ const isPresent: Check = (value) => value !== undefined;
 const isStrings = listOf(isString);
 const isIds: Check = (value) => isStrings(value) && propertyOf(value, "length") !== 0;
 const isStep = recordOf({ atMs: isTime, sender: isString, event: isPresent });
-const isEarlier = recordOf({ states: isStrings, context: isPresent, steps: listOf(isStep, EARLIER_STEPS_MAX) });
+const isRecord: Check = (value) => typeof value === "object" && value !== null;
+const isProof = recordOf({
+  outcome: oneOf("repeated", "untried", "missed"),
+  randomNumbers: optional(listOf((value) => typeof value === "number")),
+  env: optional(isRecord),
+});
+const isEarlier = recordOf({
+  states: isStrings,
+  context: isPresent,
+  steps: listOf(isStep, EARLIER_STEPS_MAX),
+  proof: optional(isProof),
+});
 
-const FIELDS: Readonly<Record<Exclude<keyof CrashReport, "version">, Check>> = {
+const STEP_FIELDS: Readonly<Record<keyof CrashedStep, Check>> = {
   machine: isString,
-  name: isString,
-  runsAs: oneOf("child", "root", "actor"),
-  error: recordOf({ message: isString }),
   thrownBy: oneOf("step", "action", "actor", "other"),
   atMs: isTime,
-  eventMs: (value) => value === undefined || isTime(value),
-  sender: isString,
+  systemId: optional(isString),
   states: (value) => value === null || isStrings(value),
   history: listOf(isIds),
   children: listOf(isIds),
-  maxIterations: (value) => Number.isSafeInteger(value) && (value as number) > 0,
   context: isPresent,
   event: isPresent,
-  earlier: (value) => value === null || isEarlier(value),
+  proof: optional(isProof),
 };
 
-export function badReport(problem: string): InvalidOptionError {
-  return new InvalidOptionError("report", undefined, "a crash report", `but ${problem}`);
-}
+const FIELDS: Readonly<Record<Exclude<keyof CrashReport, "version">, Check>> = {
+  ...STEP_FIELDS,
+  name: isString,
+  runsAs: oneOf("child", "root", "actor"),
+  error: recordOf({ message: isString }),
+  eventMs: optional(isTime),
+  sender: isString,
+  maxIterations: (value) => Number.isSafeInteger(value) && (value as number) > 0,
+  node: optional(isRecord),
+  env: optional(isRecord),
+  systemIds: optional(isStrings),
+  inner: optional(listOf(recordOf({ ...STEP_FIELDS, proof: isProof, id: isString, sources: isStrings }))),
+  earlier: (value) => value === null || isEarlier(value),
+};
 
 /** Accepts a report, the output of `explain --json` or a log line, each also as JSON text. @throws InvalidOptionError */
 export function readReport(given: unknown): CrashReport {
   const report = reportIn(typeof given === "string" ? parsed(given) : given);
   const version = propertyOf(report, "version");
-  if (typeof version === "number" && version > 1)
-    throw badReport(`its version is ${version}, and this release reads version 1; upgrade fractal-tree`);
-  if (version !== 1) throw badReport("it has no field version with the value 1");
+  if (typeof version === "number" && version > 2)
+    throw badReport(`its version is ${version}, and this release reads versions 1 and 2; upgrade fractal-tree`);
+  if (version !== 1 && version !== 2) throw badReport("it has no field version with the value 1 or 2");
   assertBounded(report);
   for (const [name, isValid] of Object.entries(FIELDS)) {
     if (!isValid(propertyOf(report, name))) throw badReport(`its field ${name} is missing or damaged`);
   }
-  const { states, event } = report as CrashReport;
+  const { states, event, proof, earlier } = report as CrashReport;
+  if (version === 2 && (proof === undefined || (earlier !== null && earlier.proof === undefined)))
+    throw badReport("its field proof is missing or damaged");
   if (states === null && propertyOf(event, "type") !== "xstate.init")
     throw badReport("it has no states, although its event is not the start");
   return report as CrashReport;
@@ -117,6 +141,10 @@ function assertBounded(report: unknown): void {
 function isContainer(value: unknown): value is object {
   if (typeof value !== "object" || value === null) return false;
   return Array.isArray(value) || isPlainPrototype(Object.getPrototypeOf(value) as object | null);
+}
+
+function optional(isValid: Check): Check {
+  return (value) => value === undefined || isValid(value);
 }
 
 function oneOf(...values: readonly unknown[]): Check {

@@ -1,24 +1,19 @@
 /**
- * Repeats the step in which a machine has crashed, and judges the result.
- *
- * RCR1. It rejects with the machine's own error only if that has the recorded message.
- * RCR2. It resolves only if the step has used nothing that the report lacks, and the code that has thrown was not left out.
+ * `replayCrash`. The error of an inner machine passes through each of its ancestors, so the report has a step of each. The
+ * crash is fixed once one of those steps passes: the inner machine no longer fails, or an ancestor takes its error.
  */
-import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from "xstate";
-import { WrongStateError } from "../../base/errors.js";
-import { propertyOf, shortened } from "../../base/mishaps.js";
+import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import { flag, known, record } from "../../base/option-checks.js";
-import { type CrashReport, REST } from "../../tree/crash/crash-report.js";
-import { isReportedAs, messageOf } from "../../tree/crash/make-report.js";
-import { describeMachine, hasTransitionFor } from "../../tree/statechart/describe.js";
+import type { CrashReport } from "../../tree/crash/crash-report.js";
+import { cannotTell } from "../../tree/crash/replay/bad-report.js";
+import type { ReplayOptions } from "../../tree/crash/replay/step-replay.js";
 import type { MachineView } from "../../tree/statechart/view.js";
 import { assertSupportedMachine } from "../../tree/statechart/xstate-version.js";
-import { DataDecoder } from "./data-decoder.js";
-import { badReport, readReport } from "./read-report.js";
-import { type RecordedMachine, recordedSnapshot } from "./recorded-snapshot.js";
-import { type ReplayedStep, ReplayRun } from "./replay-run.js";
+import { innerMachineOf } from "./inner-machine.js";
+import { JudgedReplay, type Verdict } from "./judged-replay.js";
+import { readReport } from "./read-report.js";
 
-const GAPS_SHOWN_MAX = 5;
+type Options = Pick<ReplayOptions, "machine" | "report" | "runsActions" | "isFromOldest">;
 
 /**
  * Repeats a machine's crash from its report, as a test. It rejects with the crash's error while the bug is there, and
@@ -48,112 +43,42 @@ export async function replayCrash<Machine extends AnyStateMachine>(
   known("options", record("options", options), ["runActions", "fromOldest"]);
   const runsActions = flag("runActions", options.runActions ?? false);
   const isFromOldest = flag("fromOldest", options.fromOldest ?? false);
-  const { value, context, status } = await new Replay(machine, readReport(report)).run(runsActions, isFromOldest);
+  const { value, context, status } = await replay({ machine, report: readReport(report), runsActions, isFromOldest });
   return { value, context, status };
 }
 
-class Replay {
-  readonly #machine: AnyStateMachine;
-  readonly #report: CrashReport;
-  /** The parts that the report lacks and the steps may have used. */
-  readonly #gaps = new Set<string>();
+async function replay(options: Options): Promise<AnyMachineSnapshot> {
+  const { machine, report } = options;
+  if (report.machine === machine.id) return await replayWhole(options);
+  const innerPlace = report.inner?.findLastIndex((inner) => inner.machine === machine.id) ?? -1;
+  if (innerPlace === -1) throw cannotTell(report, `it is of the machine ${report.machine}, not ${machine.id}`);
+  const verdict = await new JudgedReplay({ ...options, innerPlace }).judge();
+  if (verdict.type !== "passes") throw verdict.error;
+  return verdict.snapshot;
+}
 
-  constructor(machine: AnyStateMachine, report: CrashReport) {
-    this.#machine = machine;
-    this.#report = report;
+/** After the fix of an inner machine, the outermost one takes no step. */
+async function replayWhole(options: Options): Promise<AnyMachineSnapshot> {
+  const { report } = options;
+  const outermost = await new JudgedReplay({ ...options, innerPlace: null }).judge();
+  if (outermost.type === "passes") return outermost.snapshot;
+  const inner = await judgeInner(options);
+  if (inner?.type === "passes") {
+    return new JudgedReplay({ ...options, innerPlace: null, isFromOldest: false }).snapshotBefore() ?? inner.snapshot;
   }
+  const isOnlyPassedOn = outermost.type === "unhandled" || report.thrownBy === "other";
+  throw inner !== null && isOnlyPassedOn ? inner.error : outermost.error;
+}
 
-  async run(runsActions: boolean, isFromOldest: boolean): Promise<AnyMachineSnapshot> {
-    const { machine: id, earlier } = this.#report;
-    if (id !== this.#machine.id) throw this.#cannotTell(`it is of the machine ${id}, not ${this.#machine.id}`);
-    const { start, steps } = isFromOldest && earlier !== null ? this.#fromOldest(earlier) : this.#lastStep();
-    const run = new ReplayRun(this.#machine, this.#report, start && this.#snapshotOf(start), runsActions);
-    try {
-      for (const step of steps) await run.take(step);
-    } catch (thrown) {
-      throw this.#rejectionFor(thrown);
-    }
-    const doubt = this.#doubtAfter(run, (steps.at(-1) as ReplayedStep).event);
-    if (doubt !== null) throw this.#cannotTell(doubt);
-    return run.snapshot as AnyMachineSnapshot;
+/** Returns the first verdict that passes, or else the one that says most. Null if no inner machine is found. */
+async function judgeInner(options: Options): Promise<Verdict | null> {
+  let best: Verdict | null = null;
+  for (const [innerPlace, crashed] of (options.report.inner ?? []).entries()) {
+    const machine = innerMachineOf(options.machine, crashed);
+    if (machine === null) continue;
+    const verdict = await new JudgedReplay({ ...options, machine, innerPlace }).judge();
+    if (verdict.type === "passes") return verdict;
+    if (best?.type !== "fails") best = verdict;
   }
-
-  #lastStep(): { readonly start: RecordedMachine | null; readonly steps: readonly ReplayedStep[] } {
-    const { states, history, children, atMs, eventMs, event, context } = this.#report;
-    const decoder = this.#newDecoder("");
-    const steps = [{ atMs, eventMs, event: this.#eventOf(decoder, "event", event) }];
-    if (states === null) return { start: null, steps };
-    const ids = children.map(([id]) => id as string);
-    return { start: { states, history, children: ids, context: decoder.decode("context", context) }, steps };
-  }
-
-  #fromOldest(earlier: NonNullable<CrashReport["earlier"]>): {
-    readonly start: RecordedMachine;
-    readonly steps: readonly ReplayedStep[];
-  } {
-    const decoder = this.#newDecoder("earlier.");
-    const context = decoder.decode("context", earlier.context);
-    const steps = earlier.steps.map(({ atMs, event }, index) => {
-      return { atMs, event: this.#eventOf(decoder, `steps.${index}.event`, event) };
-    });
-    const last = { atMs: this.#report.atMs, event: this.#eventOf(this.#newDecoder(""), "event", this.#report.event) };
-    return { start: { states: earlier.states, history: [], children: null, context }, steps: [...steps, last] };
-  }
-
-  #newDecoder(prefix: string): DataDecoder {
-    return new DataDecoder((place, why) => {
-      const name = place.endsWith(`.${REST}`) ? `the whole of ${place.slice(0, -REST.length - 1)}` : place;
-      this.#gaps.add(`${shortened(name.replace(/context|event|steps/, `${prefix}$&`), 200)} (${why})`);
-    });
-  }
-
-  #eventOf(decoder: DataDecoder, place: string, json: unknown): AnyEventObject {
-    const gapCount = this.#gaps.size;
-    const event = decoder.decode(place, json);
-    if (typeof propertyOf(event, "type") === "string") return event as AnyEventObject;
-    throw this.#gaps.size > gapCount ? this.#cannotTell(this.#gapsText()) : badReport(`its ${place} has no type`);
-  }
-
-  #snapshotOf(start: RecordedMachine): AnyMachineSnapshot {
-    const snapshot = recordedSnapshot(this.#machine, start, (id) => this.#gaps.add(`the state of the actor ${id}`));
-    if (typeof snapshot !== "string") return snapshot;
-    throw this.#cannotTell(`the machine no longer has the state ${snapshot}`);
-  }
-
-  /** RCR1 */
-  #rejectionFor(thrown: unknown): unknown {
-    const { error, thrownBy } = this.#report;
-    // Reading an error's stand-in would add a gap.
-    const gaps = this.#gaps.size > 0 ? this.#gapsText() : null;
-    const message = messageOf(thrown);
-    if (!isReportedAs(thrown, error.message))
-      return this.#cannotTell(gaps ?? `it fails with another error: ${message}`, thrown);
-    if (thrownBy !== "actor") return thrown;
-    const cause = Object.assign(new Error(), error);
-    return new Error(`no onError takes this error of an actor, which a replay does not run: ${message}`, { cause });
-  }
-
-  /** Returns why a step without an error proves nothing, or null (RCR2). */
-  #doubtAfter({ skippedActions }: ReplayRun, { type }: AnyEventObject): string | null {
-    const { thrownBy, error, states } = this.#report;
-    if (thrownBy === "other") return `the error came from outside the machine's own step: ${error.message}`;
-    if (thrownBy === "action" && skippedActions.size > 0) {
-      const names = [...skippedActions].join(", ");
-      return `an action has thrown, and only { runActions: true } runs the step's actions (${names}). They get the recorded data, so first replace those that reach the outside with machine.provide`;
-    }
-    if (this.#gaps.size > 0) return this.#gapsText();
-    if (states === null || hasTransitionFor(describeMachine(this.#machine), type)) return null;
-    return `the machine no longer has a transition for ${type}`;
-  }
-
-  #gapsText(): string {
-    const shown = [...this.#gaps].slice(0, GAPS_SHOWN_MAX);
-    const more = this.#gaps.size > shown.length ? ` and ${this.#gaps.size - shown.length} more` : "";
-    return `the report lacks ${shown.join(", ")}${more}; put a stand-in at that place of the report`;
-  }
-
-  #cannotTell(why: string, cause?: unknown): WrongStateError {
-    const error = new WrongStateError(`the crash of ${this.#report.name} cannot be replayed: ${why}`);
-    return cause === undefined ? error : Object.assign(error, { cause });
-  }
+  return best;
 }

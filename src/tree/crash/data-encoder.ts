@@ -2,7 +2,7 @@
  * Converts the contexts and events of a crash report to JSON. Names stay names, so that the option `hide` finds them.
  *
  * CDE1. Nothing is lost without a trace: a value is exact, is marked as missing or omitted, or looks hidden.
- * CDE2. A report hides what the log hides. Of an error it has the name, message and code, and of an actor the id.
+ * CDE2. A report hides what the log hides. Of an error it has the name, message and plain fields, and of an actor the id.
  * CDE3. A field of a context or an event that does not fit is left out, and the other fields stay.
  * CDE4. No getter of a record runs, because it may load data or have other effects.
  */
@@ -10,9 +10,10 @@ import { types } from "node:util";
 import { propertyOf, shortened } from "../../base/mishaps.js";
 import { isBytes, isDate, isPlainPrototype } from "../../base/realms.js";
 import { isSecretName, redactSecrets } from "../../base/secrets.js";
+import type { OriginalData } from "../statechart/original-data.js";
 import { isActorRef, isError } from "../statechart/plain-context.js";
+import { GETTER, storedValueOf } from "../statechart/stored-value.js";
 import { ERROR_CLASSES, looksHidden, type Mark, MARKER, placeBelow } from "./crash-report.js";
-import { GETTER, storedValueOf } from "./safe-to-copy.js";
 
 /** A level of values takes up to four levels of JSON. */
 const VALUE_LEVELS_MAX = 45;
@@ -21,6 +22,8 @@ const VALUE_LENGTH = 4;
 const MARKER_LENGTH = 30;
 /** Fields that turn out too large may cost this many times the allowed length in all. */
 const EFFORT_FACTOR = 10;
+const ERROR_FIELDS_MAX = 20;
+const ERROR_FIELD_LENGTH_MAX = 200;
 const TOO_LARGE = Symbol("too large");
 
 type Entry = readonly [name: string, value: unknown];
@@ -35,8 +38,11 @@ export class DataEncoder {
   readonly #places = new Map<object, string>();
   #lengthLeft: number;
   #effortLeft: number;
+  readonly #original: OriginalData | undefined;
 
-  constructor(lengthMax: number) {
+  /** With `original`, it encodes the data as it was before the step. */
+  constructor(lengthMax: number, original?: OriginalData) {
+    this.#original = original;
     this.#lengthLeft = lengthMax;
     this.#effortLeft = EFFORT_FACTOR * lengthMax;
   }
@@ -122,34 +128,45 @@ export class DataEncoder {
     return this.#object(value, place, depth);
   }
 
-  #object(value: object, place: string, depth: number): unknown {
+  #object(present: object, place: string, depth: number): unknown {
+    const value = this.#original?.of(present) ?? present;
     if (typeof value === "function") return this.#marked("missing", "function", {});
     if (isActorRef(value)) return this.#marked("missing", "actor", this.#fields(knownOf(value, ["id"]), place, depth));
     if (isError(value)) return this.#error(value, place, depth);
     const prototype = Object.getPrototypeOf(value) as object | null;
-    if (!isPlainPrototype(prototype)) return this.#instance(value, place, depth);
+    if (!isPlainPrototype(prototype)) return this.#instance(value, classNameOf(present), place, depth);
     const names = Object.keys(value);
     if (names.length * VALUE_LENGTH > this.#lengthLeft) throw TOO_LARGE;
     if (!names.every(isName)) return "***"; // CDE2
     const entries = names.map((name): Entry => [name, storedValueOf(value, name)]);
     const fields = this.#fields(entries, place, depth);
+    if (Reflect.ownKeys(present).length > Object.keys(present).length)
+      return this.#marked("missing", "object with hidden fields", fields); // CDE1
     if (prototype === null) return this.#marked("bare", fields);
     return Object.hasOwn(value, MARKER) ? this.#marked("object", fields) : fields;
   }
 
   /** The instance of a subclass has methods that a copy would lack. */
-  #instance(value: object, place: string, depth: number): unknown {
-    const className = classNameOf(value);
-    if (className === "Array" && Array.isArray(value)) return this.#items(value, place, depth);
+  #instance(value: object, className: string, place: string, depth: number): unknown {
+    if (className === "Array" && Array.isArray(value)) return this.#array(value, place, depth);
     if (className === "Date" && isDate(value)) return this.#marked("Date", String(value.getTime()));
     if (className === "Set" && types.isSet(value)) return this.#marked("Set", this.#items(value, place, depth));
     if (className === "Map" && types.isMap(value)) return this.#marked("Map", this.#entries(value, place, depth));
-    if (className === "RegExp" && types.isRegExp(value))
+    if (className === "RegExp" && types.isRegExp(value) && value.lastIndex === 0)
       return this.#marked("RegExp", this.#text(value.source), value.flags);
     if (className === "URL" && value instanceof URL) return this.#marked("URL", this.#text(value.href));
     if (className === "Buffer" && isBytes(value)) return this.#marked("Buffer", this.#base64(value));
     if (className === "Uint8Array" && isBytes(value)) return this.#marked("bytes", this.#base64(value));
     return this.#marked("missing", this.#text(className), {});
+  }
+
+  #array(items: readonly unknown[], place: string, depth: number): unknown {
+    if (items.length * VALUE_LENGTH > this.#lengthLeft) throw TOO_LARGE;
+    const names = Object.keys(items);
+    const hasNamedField = names.length > 0 && !/^\d+$/.test(names.at(-1) as string);
+    if (!hasNamedField) return this.#items(items, place, depth);
+    const entries = names.map((name): Entry => [name, storedValueOf(items, name)]);
+    return this.#marked("array", this.#fields(entries, place, depth));
   }
 
   #base64(bytes: Uint8Array): string {
@@ -160,7 +177,8 @@ export class DataEncoder {
   #error(error: Error, place: string, depth: number): unknown {
     const className = classNameOf(error);
     const hasMore = "cause" in error || Object.keys(error).some((name) => name !== "code");
-    const fields = this.#fields(knownOf(error, ["name", "message", "code"]), place, depth);
+    const known = [...knownOf(error, ["name", "message", "code"]), ...plainFieldsOf(error)];
+    const fields = this.#fields(known, place, depth);
     const isExact = ERROR_CLASSES.has(className) && !hasMore;
     return isExact ? this.#marked("Error", className, fields) : this.#marked("missing", "error", fields);
   }
@@ -196,6 +214,20 @@ function isName(key: unknown): key is string {
 function classNameOf(value: object): string {
   const name = propertyOf(propertyOf(Object.getPrototypeOf(value), "constructor"), "name");
   return typeof name === "string" && name !== "" ? shortened(name, 100) : "object";
+}
+
+/** Such as `status`. An object may be a whole request with its credentials, and a hidden field would be a gap unread. */
+function plainFieldsOf(error: Error): Entry[] {
+  const names = Object.keys(error).slice(0, ERROR_FIELDS_MAX);
+  const entries = names.map((name): Entry => [name, storedValueOf(error, name)]);
+  return entries.filter(
+    ([name, value]) => name !== "stack" && isName(name) && !isSecretName(name) && isPlainField(value),
+  );
+}
+
+function isPlainField(value: unknown): boolean {
+  if (typeof value === "string") return value.length <= ERROR_FIELD_LENGTH_MAX && isName(value);
+  return value === null || typeof value === "number" || typeof value === "boolean";
 }
 
 function knownOf(value: object, names: readonly string[]): Entry[] {

@@ -2,15 +2,7 @@
 import { types } from "node:util";
 import { isPlainPrototype } from "../../base/realms.js";
 import { isActorRef } from "../statechart/plain-context.js";
-
-/** Stands for the value of a field that has a getter. */
-export const GETTER = Symbol("getter");
-
-/** Returns the value of an own field, or `GETTER`. */
-export function storedValueOf(record: object, name: string): unknown {
-  const field = Object.getOwnPropertyDescriptor(record, name);
-  return field?.get === undefined ? field?.value : GETTER;
-}
+import { GETTER, storedValueOf } from "../statechart/stored-value.js";
 
 /** Whether the value has no getter, and at most so many parts. A part counts each time that it is reached. */
 export function isSafeToCopy(root: unknown, partsMax: number): boolean {

@@ -2,7 +2,7 @@
  * Keeps `system.get` right while a step is held. XState frees the `systemId` of a child as soon as it computes the
  * child's stop, and has no public way to register the child again if that stop never happens.
  */
-import type { AnyActor, AnyActorRef } from "xstate";
+import type { AnyActor, AnyActorRef, AnyMachineSnapshot } from "xstate";
 import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 
@@ -21,6 +21,14 @@ export function checkSystemId(option: string, id: unknown): string {
 /** Reads the actor's options, because older versions of XState have no `systemId` on the actor. */
 export function systemIdOf(actor: AnyActorRef): unknown {
   return propertyOf(propertyOf(actor, "options"), "systemId");
+}
+
+/** The ids that are in use in the system of a root actor, by its snapshot before a step. */
+export function runningSystemIds(root: AnyActorRef, before: AnyMachineSnapshot | null): string[] {
+  const children = Object.values<AnyActorRef | undefined>(before?.children ?? {});
+  const named = children.flatMap((child) => [...withSystemIds(child)]);
+  const running = named.filter(([, actor]) => propertyOf(actor.getSnapshot(), "status") === "active");
+  return [systemIdOf(root), ...running.map(([id]) => id)].filter((id) => typeof id === "string");
 }
 
 export class SystemIds {

@@ -2,7 +2,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { disclose, payload } from "../../../src/operations/observe/payloads.js";
-import { DataDecoder } from "../../../src/testing/crashes/data-decoder.js";
+import { DataDecoder } from "../../../src/tree/crash/replay/data-decoder.js";
 import { MARKER } from "../../../src/tree/crash/crash-report.js";
 import { DataEncoder } from "../../../src/tree/crash/data-encoder.js";
 import type { Fields } from "./crashed.js";

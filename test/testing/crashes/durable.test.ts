@@ -1,6 +1,15 @@
 /** The step that has paused a durable actor is repeated from its report. */
 import { describe, expect, it, vi } from "vitest";
-import { type AnyStateMachine, assign, createMachine, fromPromise, raise, sendParent, sendTo } from "xstate";
+import {
+  type AnyStateMachine,
+  assign,
+  createMachine,
+  fromPromise,
+  raise,
+  sendParent,
+  sendTo,
+  spawnChild,
+} from "xstate";
 import { actors } from "../../../src/actors.js";
 import { actorKind, enqueueTask, eventTimeMs, operation, sendToActor, stepTimeMs, task } from "../../../src/app.js";
 import { reportPayloadOf } from "../../../src/operations/observe/crashes.js";
@@ -69,6 +78,15 @@ const STORED_CAUSES: Record<string, (isFixed: boolean) => AnyStateMachine> = {
     machineOf(inState({ invoke: { src: "stock", ...(ok && { onError: "failed" }) } }), {
       actors: { stock: machineOf(inState({ after: { 5_000: pricing(false) } })) },
     }),
+  "a child's timer, once the child is fixed": (ok) =>
+    machineOf(inState({ invoke: { src: "stock" } }), {
+      actors: { stock: machineOf(inState({ after: { 5_000: pricing(ok) } })) },
+    }),
+  "a child's first step, once the child is fixed": (ok) =>
+    machineOf(
+      { on: { go: { actions: spawnChild("stock", { id: "stock" }) } } },
+      { actors: { stock: machineOf({ context: () => ({ price: faultyPrice(ok) }) }) } },
+    ),
   "a timer that is retried after its deadline": (ok) =>
     machineOf({
       context: () => ({ dueAtMs: stepTimeMs() + 5_000 }),
@@ -139,6 +157,12 @@ describe("a paused actor", () => {
   ])("has no report if %s, which a replay would not notice", async (_, machine, kindOptions) => {
     const { shown, line } = await paused(machine, { kindOptions });
     expect([shown.crash, line.report]).toEqual([null, undefined]);
+  });
+
+  it("has a report that never passes if the step has changed its context in place", async () => {
+    const take = ({ context }: Fields) => faultyPrice(context.queue.shift() === undefined);
+    const order = machineOf({ context: { queue: [1] }, on: { go: { actions: assign({ price: take }) } } });
+    await expect(replayCrash(order, (await paused(order)).shown)).rejects.toMatchObject(cannotTell("did not repeat"));
   });
 
   it("runs no action for a report", async () => {

@@ -8,6 +8,7 @@
 import type { AnyEventObject } from "xstate";
 import { ClearedJson } from "../../../base/logging/safe-fields.js";
 import { makeReport } from "../../../tree/crash/make-report.js";
+import { messageChecks } from "../../kind/message-checks.js";
 import type { ActorPause } from "../../kind/views.js";
 import { type StepInput, toFailure } from "../../statechart/durable-actor.js";
 import type { StepFailure } from "../../statechart/step-failure.js";
@@ -73,8 +74,12 @@ function reportOf(context: ShardContext, record: ActorRecord, { crash, thrown }:
     sender: senderOf(record, crash.event),
     maxIterations: settings.maxMicrosteps,
     input: undefined,
+    systemId: settings.systemId,
+    node: context.node,
+    checks: messageChecks({ canEnqueue: true }),
     publicContext: null,
-    cause: crash,
+    // The step of an inner machine may have the same data as the event that `redact` has changed.
+    cause: settings.history?.redact === undefined ? crash : { ...crash, inner: [] },
     redactedEvent: redacted,
     thrown,
     earlier: [],

@@ -172,13 +172,13 @@ export class MachineHistory {
   }
 
   /** Keeps the evidence of the crash that has just been added, and returns the fields for its log line. */
-  recordCrash(cause: CrashCause, thrown: unknown): CrashFields | null {
-    return recordCrash(this.#core, () => this.#describeCrash(cause, thrown));
+  recordCrash(cause: CrashCause, thrown: unknown, node: object): CrashFields | null {
+    return recordCrash(this.#core, () => this.#describeCrash(cause, thrown, node));
   }
 
-  #describeCrash(cause: CrashCause, thrown: unknown): RecordedCrash {
+  #describeCrash(cause: CrashCause, thrown: unknown, node: object): RecordedCrash {
     const { path, parentPath, boot } = this.#core;
-    const { machine, input, publicContext, maxIterations, routes } = this.#spec;
+    const { machine, input, publicContext, maxIterations, routes, systemId } = this.#spec;
     const crashing = this.#steps.latest as Step;
     const recent = this.#steps.after(crashing.number - EARLIER_STEPS_MAX - 2);
     const before = cause.isLate ? [] : recent.slice(0, -1);
@@ -191,6 +191,8 @@ export class MachineHistory {
       runsAs: parentPath === null ? "root" : "child",
       machine,
       input,
+      systemId,
+      node,
       publicContext,
       maxIterations,
       cause,

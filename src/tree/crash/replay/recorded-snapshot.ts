@@ -1,23 +1,28 @@
 /** Builds the snapshot in which a replay begins, from the names in a crash report and the machine as it is today. */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode, StateValue } from "xstate";
-import { withDescendants } from "../../tree/statechart/describe.js";
-import { activeStates, statePath } from "../../tree/statechart/view.js";
-import { standIn } from "./stand-in.js";
+import { withDescendants } from "../../statechart/describe.js";
+import { activeStates, statePath } from "../../statechart/view.js";
 
 export interface RecordedMachine {
   readonly states: readonly string[];
   readonly context: unknown;
   readonly history: readonly (readonly string[])[];
-  /** The ids of its actors. Null if they are not recorded: it then has those that its states invoke. */
-  readonly children: readonly string[] | null;
+  /** The id and any `systemId` of each actor. Null if they are not recorded: it then has those that its states invoke. */
+  readonly children: readonly (readonly (string | undefined)[])[] | null;
 }
 
-/** Returns the snapshot, or the name of a recorded state that the machine has lost. */
+export interface RestoredMachine {
+  readonly snapshot: AnyMachineSnapshot;
+  /** Its actors that have a `systemId`, by that id. */
+  readonly registered: ReadonlyMap<string, AnyActorRef>;
+}
+
+/** Returns the machine, or the name of a recorded state that the machine has lost. */
 export function recordedSnapshot(
   machine: AnyStateMachine,
   { states, context, history, children }: RecordedMachine,
-  onActorUsed: (id: string) => void,
-): AnyMachineSnapshot | string {
+  standInFor: (id: string) => AnyActorRef,
+): RestoredMachine | string {
   const nodes = withDescendants(machine.root);
   const byPath = new Map(nodes.map((node) => [statePath(node.path), node]));
   const byId = new Map(nodes.map((node) => [node.id, node]));
@@ -27,9 +32,15 @@ export function recordedSnapshot(
   const historyValue = Object.fromEntries(history.map(([id, ...ids]) => [id, ids.map((each) => byId.get(each))]));
   const snapshot = machine.resolveState({ value, context, historyValue }) as AnyMachineSnapshot;
   const active = ["", ...activeStates(snapshot.value as StateValue)];
-  const ids = children ?? active.flatMap((path) => byPath.get(path)?.invoke.map(({ id }) => id) ?? []);
-  const actors = ids.map((id) => [id, standIn("actor", { id }, () => onActorUsed(id)) as AnyActorRef]);
-  return Object.assign(snapshot, { children: Object.fromEntries(actors) as object });
+  const invoked = active.flatMap((path) => byPath.get(path)?.invoke ?? []).map(({ id, systemId }) => [id, systemId]);
+  const actors: Record<string, AnyActorRef> = {};
+  const registered = new Map<string, AnyActorRef>();
+  for (const [id = "", systemId] of children ?? invoked) {
+    const actor = standInFor(id);
+    Object.defineProperty(actors, id, { value: actor, enumerable: true });
+    if (systemId !== undefined) registered.set(systemId, actor);
+  }
+  return { snapshot: Object.assign(snapshot, { children: actors }), registered };
 }
 
 function withAncestors(node: AnyStateNode | undefined): AnyStateNode[] {

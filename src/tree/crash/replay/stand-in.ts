@@ -4,16 +4,17 @@
 const READ_OF_ERRORS: ReadonlySet<PropertyKey> = new Set(["toString", Symbol.toPrimitive]);
 
 /** Has the known fields, and calls `onUse` at any other use. An actor also takes events, and drops them. */
-export function standIn(what: string, fields: object, onUse: () => void): object {
+export function standIn(what: string, fields: object, onUse: (member?: string) => void): object {
   const target: object = what === "function" ? ignore.bind(null) : what === "error" ? new Error() : {};
   Object.defineProperties(target, Object.getOwnPropertyDescriptors(fields));
-  if (what === "actor") Object.assign(target, { send: ignore });
+  if (what === "actor") Object.assign(target, { send: ignore, sessionId: "" });
   const isKnown = (key: PropertyKey): boolean =>
     Object.hasOwn(target, key) || (what === "error" && READ_OF_ERRORS.has(key));
   const trapOf =
     (name: keyof typeof Reflect) =>
     (...args: [object, PropertyKey]): unknown => {
-      if (name !== "get" || !isKnown(args[1])) onUse();
+      const [, key] = args;
+      if (name !== "get" || !isKnown(key)) onUse(typeof key === "string" ? key : undefined);
       return (Reflect[name] as (...all: unknown[]) => unknown)(...args);
     };
   const names = Object.getOwnPropertyNames(Reflect) as (keyof typeof Reflect)[];

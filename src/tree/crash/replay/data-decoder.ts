@@ -1,12 +1,12 @@
 /**
- * Turns the JSON of a crash report back into contexts and events, as `tree/crash/data-encoder.ts` has written it.
+ * Turns the JSON of a crash report back into contexts and events, as `data-encoder.ts` has written it.
  *
  * A _gap_ is a part that the report lacks. A missing object becomes a stand-in, which counts as a gap only once it is used.
  * The use of a hidden or omitted value cannot be noticed, so that is a gap at once.
  */
-import { isPlainPrototype } from "../../base/realms.js";
-import { ERROR_CLASSES, looksHidden, MARKER, placeBelow } from "../../tree/crash/crash-report.js";
-import { badReport } from "./read-report.js";
+import { isPlainPrototype } from "../../../base/realms.js";
+import { ERROR_CLASSES, looksHidden, MARKER, placeBelow } from "../crash-report.js";
+import { badReport } from "./bad-report.js";
 import { standIn } from "./stand-in.js";
 
 const OF_TEXT: Readonly<Record<string, (text: string, flags: unknown) => unknown>> = {
@@ -81,6 +81,8 @@ export class DataDecoder {
         return this.#fill(keep(Object.create(null) as object), first, place);
       case "object":
         return this.#fill(keep({}), first, place);
+      case "array":
+        return this.#fill(keep([]), first, place);
       case "Error":
         return this.#fill(keep(newError(place, first)), second, place, { enumerable: false });
       case "same":

@@ -1,0 +1,50 @@
+/** Runs a replayed step with the date, the random numbers and the environment that its report has. */
+import { atStepTime } from "../../../base/user-context.js";
+
+export interface Surroundings {
+  /** Gives the next result of `Math.random()`. */
+  random(draw: () => number): number;
+  /** Gives the value of an environment variable. `present` is the one that it has in this process. */
+  variable(name: string, present: string | undefined): unknown;
+}
+
+export interface StepTime {
+  readonly atMs: number;
+  readonly eventMs?: number | undefined;
+}
+
+/** What Node.js and common libraries read on their own, as for each `console.log`. */
+const TOOL_VARIABLES = /^(?:NODE_|TERM|DEBUG$|CI$)|COLOR/;
+
+/** `run` must be synchronous, because the globals are replaced for the whole thread. */
+export function surrounded<Result>(time: StepTime, surroundings: Surroundings, run: () => Result): Result {
+  const real = { date: Date, random: Math.random, env: process.env };
+  try {
+    globalThis.Date = dateAt(time.atMs, real.date);
+    Math.random = () => surroundings.random(real.random);
+    process.env = watchedEnv(real.env, surroundings);
+    return atStepTime(time.atMs, run, time.eventMs);
+  } finally {
+    globalThis.Date = real.date;
+    Math.random = real.random;
+    process.env = real.env;
+  }
+}
+
+function dateAt(atMs: number, real: DateConstructor): DateConstructor {
+  return new Proxy(real, {
+    get: (_, name): unknown => (name === "now" ? () => atMs : Reflect.get(real, name)),
+    apply: () => new real(atMs).toString(),
+    construct: (_, args, subclass) => Reflect.construct(real, args.length === 0 ? [atMs] : args, subclass) as object,
+  });
+}
+
+function watchedEnv(real: NodeJS.ProcessEnv, surroundings: Surroundings): NodeJS.ProcessEnv {
+  return new Proxy(real, {
+    get: (_, name): unknown => {
+      const isVariable = typeof name === "string" && !(name in Object.prototype) && !TOOL_VARIABLES.test(name);
+      return isVariable ? surroundings.variable(name, real[name]) : Reflect.get(real, name);
+    },
+    set: (_, name, value) => Reflect.set(real, name, value),
+  });
+}
