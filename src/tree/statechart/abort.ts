@@ -1,7 +1,8 @@
 /** Tells an invoked promise why it was stopped. XState aborts without a reason, so the promise gets another signal. */
 import { getEventListeners } from "node:events";
 import { type AnyActorLogic, fromPromise } from "xstate";
-import { guardListenersOfSignal } from "./guarded-listeners.js";
+import { guardSignal } from "../../base/guarded-signal.js";
+import { reportListenerError } from "./guarded-listeners.js";
 import { haveSameOutline } from "./logic-outline.js";
 
 /** `STATE_EXITED`: the invocation is no longer wanted. `ACTOR_MOVED`: it will start again, later or elsewhere. */
@@ -57,7 +58,7 @@ function wrap(logic: AnyActorLogic): AnyActorLogic {
   const { start } = fromPromise((args) => {
     const controller = new AbortController();
     controllers.set(args.self, controller);
-    guardListenersOfSignal(controller.signal, args.system);
+    guardSignal(controller.signal, (thrown) => reportListenerError(args.system, thrown));
     const result = Promise.resolve(create({ ...args, signal: controller.signal }));
     results.set(args.self, result);
     return result;

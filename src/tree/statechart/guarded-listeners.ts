@@ -1,8 +1,8 @@
 /**
  * Keeps an actor's listeners from ending the process. XState throws their errors again as uncaught exceptions, and does
- * the same with the actor's own error if a subscriber has no `error` callback. So does Node.js for a signal's listener.
+ * the same with the actor's own error if a subscriber has no `error` callback.
  *
- * All actors and signals share the methods that replace theirs, because a replica may run tens of thousands.
+ * All actors share the methods that replace theirs, because a replica may run tens of thousands.
  */
 import { type AnyActor, type InspectionEvent, type Observer, type Subscription, toObserver } from "xstate";
 import { callUser } from "../../base/mishaps.js";
@@ -26,11 +26,6 @@ interface Selection {
 
 type Listener<Value> = (value: Value) => unknown;
 type Inspect = (observer: Observer<InspectionEvent> | Listener<InspectionEvent>) => Subscription;
-type AbortListener = Parameters<AbortSignal["addEventListener"]>[1];
-type GuardedSignal = AbortSignal & { [SYSTEM]: object };
-
-const SYSTEM = Symbol("system");
-const abortGuards = new WeakMap<AbortListener, AbortListener>();
 
 /** Logs an error of the user's code that fails no actor. */
 export function reportListenerError(system: object, error: unknown): void {
@@ -96,34 +91,4 @@ export function guardInspectorsOf(system: AnyActor["system"]): void {
 
 function inspect(this: object, add: Inspect, observer: Parameters<Inspect>[0]): Subscription {
   return add(guarded(this, toObserver(observer).next));
-}
-
-// Signals
-
-/** Call it before an invoked promise gets the signal. */
-export function guardListenersOfSignal(signal: AbortSignal, system: object): void {
-  Object.assign(signal, { [SYSTEM]: system, addEventListener, removeEventListener });
-}
-
-function addEventListener(this: AbortSignal, type: string, listener: AbortListener, options?: object): void {
-  AbortSignal.prototype.addEventListener.call(this, type, abortGuardOf(listener), options);
-}
-
-function removeEventListener(this: AbortSignal, type: string, listener: AbortListener, options?: object): void {
-  AbortSignal.prototype.removeEventListener.call(this, type, abortGuards.get(listener) ?? listener, options);
-}
-
-/** One listener has one guard, so that it is added once and can be removed. A value that is no listener is left to Node.js. */
-function abortGuardOf(listener: AbortListener): AbortListener {
-  if (Object(listener) !== listener) return listener;
-  const guard = abortGuards.get(listener) ?? newAbortGuard(listener);
-  abortGuards.set(listener, guard);
-  return guard;
-}
-
-function newAbortGuard(listener: AbortListener): AbortListener {
-  return function (this: GuardedSignal, event: Event): void {
-    const call = typeof listener === "function" ? listener.bind(this) : (given: Event) => listener.handleEvent(given);
-    guarded(this[SYSTEM], call)(event);
-  };
 }
