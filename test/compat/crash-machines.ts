@@ -1,6 +1,15 @@
 /** The machines whose crashes are in `frozen-crashes`. Never change what they do with those reports. */
-import { type AnyStateMachine, assign, createMachine, fromPromise, sendParent } from "xstate";
+import {
+  type AnyActorRef,
+  type AnyStateMachine,
+  assign,
+  createMachine,
+  forwardTo,
+  fromPromise,
+  sendParent,
+} from "xstate";
 import { eventTimeMs, stepTimeMs } from "../../src/app.js";
+import { nodeOf } from "../../src/index.js";
 
 /** Has a value of every type that version 1 of the report encodes. */
 export function newContext() {
@@ -64,5 +73,32 @@ export function order({ isFixed }: { readonly isFixed: boolean }): AnyStateMachi
     initial: "unpaid",
     states: { unpaid: { after: { 5_000: { target: "late", actions: assign({ fee: feeOf }) } } }, late: {} },
     on: { pay: { actions: assign({ fee: feeOf }) } },
+  });
+}
+
+/** Its inner machine throws for what only version 2 of the report has. */
+export function counter({ isFixed }: { readonly isFixed: boolean }): AnyStateMachine {
+  const weigh = ({
+    context,
+    system,
+  }: {
+    context: { match: RegExpExecArray };
+    system: AnyActorRef["system"];
+  }): number => {
+    const isOwn = nodeOf(system).path === "shop.till" && system.get("scale") !== undefined;
+    const isUnset = process.env["SCALE_UNIT"] === undefined;
+    if (isOwn && isUnset && context.match.groups?.["unit"] === "kg" && !isFixed && Math.random() < 0.9)
+      throw new TypeError("no weight");
+    return 1;
+  };
+  const scale = createMachine({
+    id: "scale",
+    context: () => ({ match: /(?<unit>kg)/.exec("2 kg") as RegExpExecArray, grams: 0 }),
+    on: { weigh: { actions: assign({ grams: weigh }) } },
+  });
+  return createMachine({
+    id: "counter",
+    invoke: { id: "scale", systemId: "scale", src: scale },
+    on: { weigh: { actions: forwardTo("scale") } },
   });
 }

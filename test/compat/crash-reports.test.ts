@@ -1,8 +1,8 @@
-/** Users keep crash reports as fixtures, so every later release must replay those of version 1. */
+/** Users keep crash reports as fixtures, so every later release must replay those of every version. */
 import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { replayCrash } from "../../src/testing/index.js";
-import { newContext, order, till } from "./crash-machines.js";
+import { counter, newContext, order, till } from "./crash-machines.js";
 
 const frozen = (name: string): string => readFileSync(new URL(`frozen-crashes/${name}.json`, import.meta.url), "utf8");
 
@@ -34,4 +34,11 @@ test("the frozen pause of a durable actor repeats at its timer's deadline, and p
 
 test("the frozen report with a redacted event does not pass", async () => {
   await expect(replayCrash(order({ isFixed: true }), frozen("redacted"))).rejects.toThrow("lacks the whole of event");
+});
+
+test("the frozen crash of an inner machine repeats, and passes after the fix", async () => {
+  vi.stubEnv("SCALE_UNIT", "lb");
+  await expect(replayCrash(counter({ isFixed: false }), frozen("inner"))).rejects.toThrow(/^no weight$/);
+  expect((await replayCrash(counter({ isFixed: true }), frozen("inner"))).status).toBe("active");
+  vi.unstubAllEnvs();
 });
