@@ -5,12 +5,11 @@
  * step can be that at a time, so `replay` needs nothing but their number.
  */
 import type { MachineRun } from "./machine-run.js";
-import type { RunStep } from "./run-step.js";
+import { ARROW, type RunStep, statesOfLine } from "./run-step.js";
 
 /** A path of at most so many steps is shown in full. */
 const UNFOLDED_MAX = 12;
 const TYPES_MAX = 6;
-const ARROW = " → ";
 const FOLDED = /^(\d+) arrivals in order\b/;
 
 /** The events' types of each run's ordinary arrivals, by the position of the step. */
@@ -59,7 +58,7 @@ function foldedLine(texts: readonly string[], types: readonly string[]): string 
 function lastStatesOf(texts: readonly string[]): string {
   const byMachine = new Map<string, string>();
   for (const text of texts) {
-    const parts = text.slice(text.lastIndexOf(ARROW) + ARROW.length).split("; ");
+    const parts = statesOfLine(text).split("; ");
     for (const part of parts) byMachine.set(part.slice(0, part.indexOf(": ") + 1), part);
   }
   return [...byMachine.values()].filter(Boolean).join("; ");
