@@ -1,6 +1,6 @@
 /** A generated test fails for a misspelt event or an unknown target, without any assertion on its report. */
 import { describe, expect, it } from "vitest";
-import { type AnyStateMachine, assign, createMachine, sendParent } from "xstate";
+import { type AnyStateMachine, assign, createMachine, raise, sendParent } from "xstate";
 import { z } from "zod";
 import { actorKind, liveKind, sendToActor } from "../../src/app.js";
 import { sendToNode } from "../../src/index.js";
@@ -74,9 +74,19 @@ describe("a misspelt event", () => {
     expect(report).toMatchObject({ isComplete: false });
   });
 
+  it("fails within one node too", async () => {
+    const inner = createMachine({ entry: sendParent({ type: "fillled" }) });
+    const invoking = createMachine({ invoke: { id: "tank", src: inner }, on: { go: {}, filled: {} } });
+    expect((await errorOf({ machine: invoking })).reason).toContain("tank in top sent fillled to top");
+    const raising = (type: string) => createMachine({ on: { go: { actions: raise({ type }) }, filled: {} } });
+    expect((await errorOf({ machine: raising("fillled") })).reason).toContain("top sent fillled to top");
+    await reportOf({ machine: raising("audit") });
+  });
+
   it("passes if the receiver's schema may rename it", async () => {
     const machineOptions = { events: z.object({ type: z.string() }).transform(() => ({ type: "start" })) };
-    await reportOf({ machine: sending("pump", "strat"), children: [{ ...pump, machineOptions }] });
+    const report = await reportOf({ machine: sending("pump", "strat"), children: [{ ...pump, machineOptions }] });
+    expect(report.unknownEvents).toEqual([]);
   });
 
   it.each([actorKind, liveKind] as (typeof actorKind)[])(

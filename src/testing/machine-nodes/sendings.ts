@@ -1,5 +1,5 @@
 /** Reads what the machines under test have sent in a step, and finds the receivers. */
-import type { AnyStateMachine } from "xstate";
+import type { AnyActor, AnyStateMachine } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { hasMachine, machinesOfStarters } from "../../tree/node/machine/children.js";
@@ -8,6 +8,7 @@ import { machineHostOf } from "../../tree/node/machine/host.js";
 import type { MachineTemplate } from "../../tree/node/machine/options.js";
 import { lastToken, parentPath, pathBelow, rootOf } from "../../tree/protocol/path.js";
 import type { RunMachines } from "./run-machines.js";
+import { nameOf } from "./tested-machine.js";
 
 /** One event on its way. Each end is a node's full path, or an actor's `kind/id`. */
 export interface Sending {
@@ -52,6 +53,16 @@ export function logIfUnknown(machines: RunMachines, sending: Sending): void {
   const { core } = machines.own.runtime;
   const receiver = machineWithoutSchemaAt(machines, sending.to);
   if (receiver !== undefined && isUnknownEvent(receiver, sending.type)) logUnknownEvent(core, receiver, sending);
+}
+
+/** Logs the misspelt events of the last step that have not left their node or actor. */
+export function logInnerEvents(machines: RunMachines): void {
+  for (const { path, machine } of machines.active) {
+    const label = (actor: unknown): string =>
+      actor === machine.actor?.root ? path : `${nameOf(actor as AnyActor)} in ${path}`;
+    for (const { from, type, to, receiver } of machine.record.misspelt)
+      logUnknownEvent(machines.own.runtime.core, receiver, { from: label(from), type, to: label(to) });
+  }
 }
 
 /** A schema may rename an event, so the machine behind one cannot judge it. */

@@ -5,7 +5,7 @@
 import { unknownEventsOf } from "../../tree/node/machine/events/unknown-events.js";
 import type { MachineRun } from "./machine-run.js";
 import type { MachineTestSettings } from "./options.js";
-import { logIfUnknown, sendingsOf } from "./sendings.js";
+import { logIfUnknown, logInnerEvents, sendingsOf } from "./sendings.js";
 import { repeats, type Suspect, Targets } from "./targets.js";
 
 const EVENT_REMEDY = "Correct the event's type, or give the receiver a transition for it.";
@@ -89,10 +89,11 @@ export class Slips {
   }
 }
 
-/** Those of the run so far. Call it after each step, because a stand-in cannot judge what it gets. */
+/** Those of the run so far. Call it after each step, because the runtime does not see all of them. */
 export function misspeltEventsOf({ machines, actors, tree }: MachineRun): readonly string[] {
   for (const sending of sendingsOf(machines, actors.targets))
     if (machines.at(sending.to) === undefined) logIfUnknown(machines, sending);
+  logInnerEvents(machines);
   return unknownEventsOf(tree.core).flatMap(({ text, isMisspelt }) => (isMisspelt ? text : []));
 }
 
