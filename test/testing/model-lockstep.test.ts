@@ -2,7 +2,9 @@
  * The model of `testNode` states the runtime's rules a second time, and its mistakes would lose bugs in silence. So this
  * test takes the same random steps in the model and on real nodes. `MODEL_SEEDS=300` tries more trees.
  */
-import { expect, it, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import type { Node } from "../../src/index.js";
+import { type Here, testNode } from "../../src/testing/index.js";
 import { Explorer } from "../../src/testing/machine-nodes/explorer.js";
 import type { MachineRun } from "../../src/testing/machine-nodes/machine-run.js";
 import { Calls } from "../../src/testing/machine-nodes/model/calls.js";
@@ -15,12 +17,18 @@ import { resolveSettings } from "../../src/testing/machine-nodes/options.js";
 import { DEVIATIONS_MAX, PASS, RESTART } from "../../src/testing/machine-nodes/race-steps.js";
 import { WAIT } from "../../src/testing/machine-nodes/run-step.js";
 import { seededRandom } from "../../src/testing/world/prng.js";
+import { DIFFERING, IMITATED, REPEATED_SYSTEM_ID, treeWith } from "./actor-members.js";
 import { randomTree } from "./random-trees.js";
 
 const SEEDS = Array.from({ length: Number(process.env["MODEL_SEEDS"] ?? 40) }, (_, index) => index + 1);
 const STEPS = 25;
 /** Random machines may double their events in each step. */
 const BATCH_MAX = 8;
+
+interface Tested {
+  readonly create: (here: Here) => Node;
+  readonly options: object;
+}
 
 const byText = (one: string, other: string) => one.localeCompare(other);
 const typesOf = (events: readonly { type: string }[]) => events.map(({ type }) => type).join();
@@ -55,9 +63,10 @@ function stepOrNull(model: Model, state: ModelState, move: Move): ModelState | n
 
 /**
  * Whether the step meets a simplification that `model/tree.ts` names. A real end takes time, which stands still in an
- * unsettled tree. Events for an ended node are tried again. The delays of two restarts decide their order.
+ * unsettled tree. Events for an ended node are tried again. A node drops the event for an id that one step has listed and
+ * unlisted. The delays of two restarts decide their order.
  */
-function isSimplified(before: ModelState, id: string, after: ModelState, { races }: MachineRun): boolean {
+function isSimplified(before: ModelState, id: string, after: ModelState, { races, machines }: MachineRun): boolean {
   const nodes = Object.entries(before.members).filter(([, { plan }]) => plan.actor === undefined);
   const crashed = nodes.filter(([, { snapshot }]) => snapshot === null);
   if (id === RESTART) return crashed.length > 1;
@@ -69,10 +78,14 @@ function isSimplified(before: ModelState, id: string, after: ModelState, { races
     after.members[to]?.plan.actor === undefined &&
     to in after.members &&
     before.calls.some((call) => call.to === to);
+  const listings = machines.own.machine.record.passed.map((states) => !states.includes("s0"));
+  const isListedBriefly = (to: string) => !(to in before.members) && !(to in after.members) && listings.includes(true);
   const isSettled = after.calls.length === 0 && before.downSinceMs === null && races.isSettled;
   return (
     (hasEnd && !isSettled) ||
-    after.calls.some(({ to }) => after.members[to]?.snapshot?.status === "done" || isListedLate(to))
+    after.calls.some(
+      ({ to }) => after.members[to]?.snapshot?.status === "done" || isListedLate(to) || isListedBriefly(to),
+    )
   );
 }
 
@@ -84,8 +97,7 @@ function withOrderOf({ races }: MachineRun, state: ModelState): ModelState {
 }
 
 /** Returns the number of steps that it has compared. */
-async function walkTogether(seed: number): Promise<number> {
-  const { create, options } = randomTree(seed);
+async function walkTogether(seed: number, { create, options }: Tested = randomTree(seed)): Promise<number> {
   const settings = resolveSettings(options as never);
   const explorer = new Explorer(create, settings);
   const random = seededRandom(seed);
@@ -131,6 +143,28 @@ async function walkAll(): Promise<number> {
 
 it("has the views, waiting events and possible steps of real nodes", async () => {
   expect(await walkAll()).toBeGreaterThan(8 * SEEDS.length);
+});
+
+describe("XState's actor and system", () => {
+  it.for(Object.entries(IMITATED))("are imitated in %s", async ([, config]) => {
+    for (const seed of [1, 2]) expect(await walkTogether(seed, treeWith(config))).toBe(STEPS);
+  });
+
+  it.for(Object.entries(DIFFERING))("leave the report incomplete with the gap: %s", async ([gap, config]) => {
+    const { create, options } = treeWith(config);
+    const { model } = await testNode(create, { ...options, maxSteps: 1 });
+    expect(model).toMatchObject({ isComplete: false, gaps: [expect.stringContaining(gap)] });
+  });
+
+  it("fail a second running actor with one systemId", async () => {
+    const { create, options } = treeWith(REPEATED_SYSTEM_ID);
+    const settings = resolveSettings(options as never);
+    const failure = await new Explorer(create, settings).probe(async (run) => {
+      const model = new Model(run, settings);
+      model.take(model.origin, model.movesFrom(model.origin)[0] as Move);
+    });
+    expect(String(failure?.error)).toContain("Actor with system ID 'one' already exists");
+  });
 });
 
 it.for([

@@ -3,9 +3,12 @@ import {
   type AnyEventObject,
   type AnyStateMachine,
   assign,
+  cancel,
   enqueueActions,
   fromPromise,
+  raise,
   sendParent,
+  sendTo,
   setup,
 } from "xstate";
 import { z } from "zod";
@@ -31,6 +34,15 @@ const remember = assign(({ context, event }: { context: { seen: string[] }; even
   return { seen: [...context.seen, text].slice(-3) };
 });
 
+const toSelf = (type: string) => sendTo(({ self }) => self, { type });
+
+/** What a machine does to itself. */
+const inwardActions = (delayMs: number): readonly (readonly unknown[])[] => [
+  [toSelf("own.first"), toSelf("own.second")],
+  [raise({ type: "own.late" }, { id: "late", delay: delayMs + 401 })],
+  [cancel("late")],
+];
+
 export function randomTree(seed: number) {
   const random = seededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)] as Item;
@@ -41,6 +53,7 @@ export function randomTree(seed: number) {
     const transition = () => {
       const actions = Array.from({ length: pick([0, 1, 1, 2]) }, () => pick(sends)({ type: pick(TYPES) }));
       const target = mayFinish && random() < 0.1 ? "end" : pick(STATES);
+      if (random() < 0.3) actions.push(...pick(inwardActions(delayMs)));
       return { target, actions: [remember, enqueueActions(({ enqueue }) => actions.forEach(enqueue as never))] };
     };
     const state = () => ({
@@ -50,7 +63,8 @@ export function randomTree(seed: number) {
     });
     return setup({ actors: { nodeChildren, work: fromPromise(async () => {}) } }).createMachine({
       context: { seen: [] },
-      ...(hasChildren && { invoke: { src: "nodeChildren" }, on: { "node.child": { actions: remember } } }),
+      ...(hasChildren && { invoke: { src: "nodeChildren" } }),
+      on: { "node.child": { actions: remember }, "own.*": { actions: remember } },
       initial: "s0",
       states: { ...Object.fromEntries(STATES.map((name) => [name, state()])), end: { type: "final" } },
     } as never) as never;

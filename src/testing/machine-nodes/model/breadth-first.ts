@@ -121,7 +121,7 @@ export class BreadthFirstSearch {
     const model = this.#model;
     try {
       restoreOutside(from.outside); // BFS3
-      const stepped = model.take(from.state, move);
+      const stepped = model.take(from.state, move, from.outside);
       const trail = { before: from.trail, id: move.id, sent: stepped.sent };
       const sentSoFar = (): readonly SentEvent[] => stepsOf(trail).flatMap(({ sent }) => sent);
       const checking = this.#settings.check(model.node, model.situationOf(from.state, move, stepped, sentSoFar));

@@ -11,6 +11,7 @@ import { type Move, Moves } from "./moves.js";
 import { nodeAt } from "./scope.js";
 import { childrenOf, isDown, isRunning, type Member, type ModelState, type Plan } from "./state.js";
 import { ModelTree } from "./tree.js";
+import type { SavedOutside } from "./value-text.js";
 
 export interface Stepped {
   readonly state: ModelState;
@@ -49,8 +50,9 @@ export class Model {
   }
 
   /** @throws ModelGap, and what the user's code throws */
-  take(from: ModelState, { overtaken, take }: Move): Stepped {
+  take(from: ModelState, { overtaken, take }: Move, outside: SavedOutside | null = null): Stepped {
     const tree = this.#tree;
+    tree.outside = outside;
     const late = (): ModelState["calls"] =>
       from.calls.map((call) => (overtaken.includes(call) ? { ...call, isLate: true } : call));
     const state = tree.step(overtaken.length === 0 ? from : { ...from, calls: late() }, take);

@@ -2,33 +2,34 @@
  * What XState needs of an actor and its system during `transition`. Actions really run, but their timers, events and
  * invocations become data of the model.
  *
- * These are private names of XState, so the model's tests also run on the oldest version.
+ * Each member does what XState's does in a node, which `test/testing/model-lockstep.test.ts` checks. Any other member
+ * is a gap. Some are private names of XState, so the model's tests also run on the oldest version.
  */
 import { type AnyActor, type AnyActorScope, type AnyEventObject, toObserver } from "xstate";
-import { nodeChildren } from "../../../tree/node/machine/node-children.js";
+import { propertyOf } from "../../../base/mishaps.js";
 import type { Node } from "../../../tree/node/node.js";
 import { parentPath } from "../../../tree/protocol/path.js";
+import { STOP_CHILD } from "../../../tree/statechart/held-step.js";
 import { surround } from "../../../tree/statechart/host.js";
-import { STAYS_IN_TREE } from "../../../tree/statechart/logic.js";
+import { lendParent } from "../../../tree/statechart/lent-parent.js";
 import { isPort, portOf } from "../../../tree/statechart/port.js";
-import type { MachineTestSettings } from "../options.js";
-import { nameOf } from "../tested-machine.js";
 import type { Calls } from "./calls.js";
-import { childrenOf, type Draft, type Invocation, ModelGap, type Timer } from "./state.js";
+import { InnerActors, type InnerActorsPort } from "./inner-actors.js";
+import { childrenOf, type Draft, type Member } from "./state.js";
+import { Timers } from "./timers.js";
 
-export interface ScopePort {
-  readonly root: string;
-  readonly settings: MachineTestSettings;
-  readonly draft: Draft;
+export interface ScopePort extends InnerActorsPort {
   readonly calls: Calls;
   send(path: string, event: AnyEventObject): void;
-  /** The machine has invoked `nodeChildren`. */
-  followChildren(path: string, invocation: Invocation): void;
 }
+
+type Action = Parameters<AnyActorScope["actionExecutor"]>[0];
 
 export class Scope {
   readonly forXState: AnyActorScope;
-  /** What XState has put off until the end of the transition. */
+  readonly timers: Timers;
+  readonly innerActors: InnerActors;
+  /** What XState has put off until the end of the transition. A job may add further ones. */
   readonly deferred: (() => void)[] = [];
   readonly #port: ScopePort;
   readonly #path: string;
@@ -37,50 +38,64 @@ export class Scope {
   constructor(port: ScopePort, path: string) {
     this.#port = port;
     this.#path = path;
+    this.timers = new Timers(port.draft, port.root, path);
+    this.innerActors = new InnerActors(port, path);
     const system = this.#createSystem();
     this.#self = this.#createSelf(system);
-    const unused = { logger: ignore, emit: ignore, stopChild: ignore };
     const defer = (job: () => void): void => void this.deferred.push(job);
-    const actionExecutor: AnyActorScope["actionExecutor"] = ({ exec, info, params }) =>
-      this.#assertSynchronous((exec as ((...args: unknown[]) => unknown) | undefined)?.(info, params));
-    const scope = { ...unused, self: this.#self, id: path, sessionId: path, system, defer, actionExecutor };
+    const actionExecutor = (action: Action): void => {
+      // XState runs the first actions only when the actor starts.
+      if (this.#member.snapshot === null) defer(() => this.#execute(action));
+      else this.#execute(action);
+    };
+    // Only `self.on`, which is a gap, could hear an emitted event.
+    const scope = { logger: ignore, emit: ignore, self: this.#self, id: path, system, defer, actionExecutor };
     this.forXState = scope as unknown as AnyActorScope;
+  }
+
+  get #member(): Member {
+    return this.#port.draft.at(this.#path);
   }
 
   /** Sends an event to another node, to the machine itself, or to one of its stand-ins. */
   relay(target: object, event: AnyEventObject): void {
-    const { draft } = this.#port;
-    const path = this.#path;
-    if (isPort(target)) return (target as { _send(event: AnyEventObject): void })["_send"](event);
-    if (target === this.#self) return void draft.jobs.unshift(() => this.#port.send(path, event));
-    const note = (each: Invocation): Invocation =>
-      each.actor === target ? { ...each, received: [...each.received, event] } : each;
-    draft.change(path, { invocations: draft.at(path).invocations.map(note) });
+    if (target === this.#self) this.#port.send(this.#path, event);
+    else if (isPort(target)) (target as { _send(event: AnyEventObject): void })["_send"](event);
+    else this.innerActors.give(target, event);
+  }
+
+  #execute({ type, exec, info, params }: Action): void {
+    if (type === STOP_CHILD) return this.innerActors.stop(params as AnyActor | undefined);
+    const result = (exec as ((...args: unknown[]) => unknown) | undefined)?.(info, params);
+    if (typeof propertyOf(result, "then") !== "function") return;
+    Promise.resolve(result).catch(ignore);
+    this.#port.draft.giveUp(`${this.#path} has an async action`);
   }
 
   #createSystem(): object {
     const { draft, calls, root } = this.#port;
     const path = this.#path;
-    const system = {
-      _bookId: () => "x:0",
-      _register: ignore,
-      _unregister: ignore,
-      _set: ignore,
+    const system = this.#withGaps("system", {
+      // An inner actor only keeps these two.
+      _clock: undefined,
+      _logger: undefined,
+      _bookId: () => draft.newSessionId(),
+      _set: (systemId: string, actor: AnyActor) => this.innerActors.register(systemId, actor),
       _relay: (_source: unknown, target: object, event: AnyEventObject) => this.relay(target, event),
       _sendInspectionEvent: ({ type, actorRef }: { type: string; actorRef: AnyActor }) =>
-        type === "@xstate.actor" ? this.#adopt(actorRef) : draft.countWork(),
-      scheduler: {
+        type === "@xstate.actor" ? this.innerActors.adopt(actorRef) : draft.countWork(),
+      scheduler: this.#withGaps("system.scheduler", {
         schedule: (_source: unknown, target: object, event: AnyEventObject, delayMs: number, id?: string) =>
-          this.#setTimer({ path, id, target, event, delayMs, dueAtMs: draft.state.nowMs + delayMs }),
-        cancel: (_source: unknown, id: string) => this.#clearTimer(id),
-        cancelAll: ignore,
-      },
-      get: () => {
-        throw new ModelGap(`${path} uses system.get`);
-      },
-    };
+          this.timers.set({ id, target, event, delayMs }),
+        cancel: (_source: unknown, id: string) => this.timers.cancel(id),
+      }),
+    });
+    const { machine, actor } = this.#member.plan;
+    const parent = actor === undefined ? parentPath(path) : null;
+    const toParent = (event: AnyEventObject): void => calls.postToNode(path, null, event);
+    if (parent !== null) lendParent(system, machine, portOf(parent, toParent));
     surround(system, {
-      node: nodeAt(draft, draft.at(path).plan.actor === undefined ? path : root),
+      node: nodeAt(draft, actor === undefined ? path : root),
       machineHost: {
         probe: { sentToActor: (to, event, create) => calls.postToActor(path, to, event, create) },
         post: (to, event) => calls.postToNode(path, to, event),
@@ -90,66 +105,40 @@ export class Scope {
   }
 
   #createSelf(system: object): object {
-    const { draft, calls } = this.#port;
-    const path = this.#path;
-    const parent = draft.at(path).plan.actor === undefined ? parentPath(path) : null;
-    return {
-      id: path,
-      system,
-      _parent: parent === null ? undefined : portOf(parent, (event) => calls.postToNode(path, null, event)),
-      getSnapshot: () => draft.at(path).snapshot,
-      send: (event: AnyEventObject) => this.relay(this.#self, event),
-      subscribe: (...given: Parameters<typeof toObserver>) => {
-        const observer = toObserver(...given);
-        if (observer.next) throw new ModelGap(`${path} subscribes to its own snapshots`);
-        draft.change(path, { observers: [...draft.at(path).observers, observer] });
-        return { unsubscribe: ignore };
+    const sessionId = (): string => this.#member.sessionId;
+    return this.#withGaps("self", {
+      get id() {
+        return sessionId();
       },
-    };
+      get sessionId() {
+        return sessionId();
+      },
+      system,
+      _parent: undefined,
+      getSnapshot: () => this.#member.snapshot ?? undefined,
+      send: (event: AnyEventObject) => this.relay(this.#self, event),
+      subscribe: (...given: Parameters<typeof toObserver>) => this.#subscribe(toObserver(...given)),
+    });
   }
 
-  #setTimer(timer: Timer): void {
-    const { state } = this.#port.draft;
-    state.timers = [...state.timers, timer].toSorted(
-      (one, other) => one.dueAtMs - other.dueAtMs || this.#byPath(one, other),
-    );
-  }
-
-  /** As in `RunMachines.timers`: the tested node first, and the others by path. */
-  #byPath(one: Timer, other: Timer): number {
-    if (one.path === other.path) return 0;
-    if (other.path === this.#port.root) return 1;
-    return one.path === this.#port.root || one.path < other.path ? -1 : 1;
-  }
-
-  #clearTimer(id: string): void {
-    const { state } = this.#port.draft;
-    state.timers = state.timers.filter((timer) => timer.path !== this.#path || timer.id !== id);
-  }
-
-  /** XState announces an actor before it starts. None of them runs in the model. */
-  #adopt(actor: AnyActor): void {
-    const { draft, settings, root } = this.#port;
+  #subscribe(observer: ReturnType<typeof toObserver>): { unsubscribe(): void } {
+    const { draft } = this.#port;
     const path = this.#path;
-    const logic = actor.logic as { readonly start?: unknown };
-    const name = nameOf(actor);
-    const hasStandIn = Object.hasOwn(settings.invocations, name);
-    actor.start = () => actor;
-    if ("root" in logic || logic.start === undefined) throw new ModelGap(`${path} has the inner actor ${name}`);
-    if (!hasStandIn && logic !== nodeChildren) {
-      const reallyRuns = path === root || STAYS_IN_TREE in logic;
-      if (reallyRuns) throw new ModelGap(`${path}: ${name} has no stand-in`);
-      return;
-    }
-    const invocation = { actor, name: hasStandIn ? name : null, received: [] };
-    draft.change(path, { invocations: [...draft.at(path).invocations, invocation] });
-    if (!hasStandIn) this.#port.followChildren(path, invocation);
+    if (observer.next) draft.giveUp(`${path} subscribes to its own snapshots`);
+    draft.change(path, { observers: [...this.#member.observers, observer] });
+    const unsubscribe = (): void => {
+      if (!(path in draft.state.members)) return;
+      draft.change(path, { observers: this.#member.observers.filter((each) => each !== observer) });
+    };
+    return { unsubscribe };
   }
 
-  #assertSynchronous(result: unknown): void {
-    if (!(result instanceof Promise)) return;
-    result.catch(ignore);
-    throw new ModelGap(`${this.#path} has an async action`);
+  #withGaps(owner: string, members: object): object {
+    const get = (target: object, name: string | symbol): unknown =>
+      name in target || typeof name === "symbol"
+        ? Reflect.get(target, name)
+        : this.#port.draft.giveUp(`${this.#path} uses ${owner}.${name}`);
+    return new Proxy(members, { get });
   }
 }
 
@@ -158,7 +147,7 @@ export function nodeAt(draft: Draft, path: string): Node {
   const get = (_target: object, name: string | symbol): unknown => {
     if (typeof name === "symbol") return undefined;
     if (name === "path") return path;
-    if (name !== "state") throw new ModelGap(`the model has no node.${name}`);
+    if (name !== "state") draft.giveUp(`the model has no node.${name}`);
     const hasCrashedChild = childrenOf(draft.state, path).some((each) => draft.at(each).snapshot === null);
     return hasCrashedChild && draft.state.downSinceMs !== null ? "DEGRADED" : "SYNCHRONIZED";
   };

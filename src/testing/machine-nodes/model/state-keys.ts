@@ -4,7 +4,7 @@
  * Most parts of a state are shared with the state before it. So each part gets a number, for which its text is made once.
  */
 import type { AnyMachineSnapshot } from "xstate";
-import type { Member, ModelState } from "./state.js";
+import type { Member, ModelState, Timer } from "./state.js";
 import { textOfValue } from "./value-text.js";
 
 export class StateKeys {
@@ -15,7 +15,7 @@ export class StateKeys {
     let key = `${this.#numberOfText(outsideText)}`;
     for (const path of Object.keys(members).toSorted()) key += ` ${this.#keyOfMember(path, members[path] as Member)}`;
     for (const call of calls) key += `c${this.#numberOf(call, () => ({ ...call, sinceMs: 0 }))}`;
-    for (const timer of timers) key += `t${this.#numberOf(timer, () => [timer.path, timer.event, timer.isImminent])}`;
+    for (const timer of timers) key += `t${this.#numberOf(timer, () => partsOfTimer(timer))}`;
     return key;
   }
 
@@ -37,6 +37,10 @@ export class StateKeys {
     if (!this.#ofTexts.has(text)) this.#ofTexts.set(text, this.#ofTexts.size);
     return this.#ofTexts.get(text) as number;
   }
+}
+
+function partsOfTimer({ path, id, event, hasHandle, isImminent }: Timer): readonly unknown[] {
+  return [path, id, event, hasHandle, isImminent];
 }
 
 function partsOf({ value, context, status, historyValue }: AnyMachineSnapshot): readonly unknown[] {

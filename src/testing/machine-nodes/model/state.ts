@@ -35,9 +35,13 @@ export interface Invocation {
 export interface Member {
   readonly plan: Plan;
   readonly input: unknown;
+  /** XState's id for this run of the machine. */
+  readonly sessionId: string;
   /** Null from a crash until the restart. */
   readonly snapshot: AnyMachineSnapshot | null;
   readonly invocations: readonly Invocation[];
+  /** Its running inner actors that have a `systemId`. */
+  readonly registered: readonly AnyActor[];
   /** What its actions have subscribed to its end. */
   readonly observers: readonly { readonly complete?: (() => void) | undefined }[];
   readonly reported?: unknown;
@@ -69,6 +73,8 @@ export interface Timer {
   readonly event: AnyEventObject;
   readonly delayMs: number;
   readonly dueAtMs: number;
+  /** Whether `cancel` can still find it by its id (`timers.ts`). */
+  readonly hasHandle: boolean;
   /** Time has passed until just before it. */
   readonly isImminent?: boolean;
 }
@@ -111,13 +117,27 @@ export class Draft {
   jobs: (() => void)[] = [];
   /** What follows only when no other job is left. */
   lastJobs: (() => void)[] = [];
+  /** The first gap of this step. The user's code may have caught its error. */
+  gap: ModelGap | null = null;
   #workLeft = 0;
+  #sessionCount = 0;
 
   begin(from: ModelState): void {
     this.state = { ...from };
     this.jobs = [];
     this.lastJobs = [];
+    this.gap = null;
     this.#workLeft = WORK_MAX;
+  }
+
+  /** @throws ModelGap */
+  giveUp(reason: string): never {
+    this.gap ??= new ModelGap(reason);
+    throw this.gap;
+  }
+
+  newSessionId(): string {
+    return `x:${this.#sessionCount++}`;
   }
 
   /** Call it for each microstep and job. Real nodes then show whether the loop is endless. @throws beyond the bound */

@@ -11,7 +11,9 @@ import { isLiveKind } from "../../../actors/live/live-kind.js";
 import { applySchema } from "../../../actors/shard/checks.js";
 import type { NodeChildEvent } from "../../../tree/node/machine/child-news.js";
 import { lastToken, parentPath, pathBelow } from "../../../tree/protocol/path.js";
+import { FINISHED_CHILDREN_KEPT } from "../../../tree/statechart/finished-children.js";
 import { initialSnapshotOf } from "../../../tree/statechart/initial-context.js";
+import { hasType, untypedError } from "../../../tree/statechart/untyped-events.js";
 import { copyOf } from "../../actors/canonical.js";
 import type { MachineTestSettings } from "../options.js";
 import { Calls } from "./calls.js";
@@ -30,7 +32,7 @@ import {
   type Posted,
   type Timer,
 } from "./state.js";
-import { textOfValue } from "./value-text.js";
+import { restoreParts, saveContext, type SavedOutside, textOfValue } from "./value-text.js";
 
 /** The model gives up at an asynchronous schema, so nothing waits this long. */
 const VALIDATION_MS = 1_000;
@@ -42,7 +44,11 @@ export class ModelTree implements ScopePort {
   readonly settings: MachineTestSettings;
   readonly draft = new Draft();
   readonly calls: Calls;
+  /** The outside state before this step. A context may refer to it. */
+  outside: SavedOutside | null = null;
   readonly #scopes = new Map<string, Scope>();
+  /** The events that wait for each machine that is in a transition. */
+  readonly #mailboxes = new Map<string, AnyEventObject[]>();
 
   constructor(root: string, settings: MachineTestSettings) {
     this.root = root;
@@ -55,11 +61,13 @@ export class ModelTree implements ScopePort {
     const { draft } = this;
     draft.begin(from);
     this.calls.beginStep();
+    this.#mailboxes.clear();
     take();
     for (let job = draft.takeJob(); job !== undefined; job = draft.takeJob()) {
       draft.countWork();
       job();
     }
+    if (draft.gap !== null) throw draft.gap;
     return draft.state;
   }
 
@@ -73,9 +81,9 @@ export class ModelTree implements ScopePort {
 
   /** Gives the machine an event that needs no validation. */
   send(path: string, event: AnyEventObject): void {
-    if (!isRunning(this.draft.state, path)) return;
-    const { plan, snapshot } = this.draft.at(path);
-    this.#transition(path, (scope) => plan.machine.transition(snapshot as AnyMachineSnapshot, event, scope.forXState));
+    const mailbox = this.#mailboxes.get(path);
+    if (mailbox !== undefined) mailbox.push(event);
+    else this.#withMailbox(path, () => this.#process(path, event));
   }
 
   /** @throws if the schema rejects it */
@@ -94,14 +102,13 @@ export class ModelTree implements ScopePort {
   }
 
   fire(timer: Timer): void {
-    const { state } = this.draft;
-    state.timers = state.timers.filter((each) => each !== timer);
-    this.#scopeOf(timer.path).relay(timer.target, timer.event);
+    const scope = this.#scopeOf(timer.path);
+    scope.timers.remove(timer);
+    scope.relay(timer.target, timer.event);
   }
 
   endInvocation(path: string, { actor }: Invocation): void {
-    const invocations = this.draft.at(path).invocations.filter((each) => each.actor !== actor);
-    this.draft.change(path, { invocations });
+    this.#scopeOf(path).innerActors.stop(actor);
   }
 
   /** RAC5 */
@@ -150,9 +157,11 @@ export class ModelTree implements ScopePort {
   /** Declared children start before their parent's machine. */
   #start(path: string, plan: Plan, input: unknown): void {
     if ("singleton" in plan && plan.singleton === true) throw new ModelGap(`${path} is a singleton`);
-    this.draft.put(path, { plan, input, snapshot: null, invocations: [], observers: [] });
+    const sessionId = this.draft.newSessionId();
+    this.draft.put(path, { plan, input, sessionId, snapshot: null, invocations: [], registered: [], observers: [] });
     for (const child of plan.children ?? []) if (isPlan(child)) this.#start(`${path}.${child.id}`, child, child.input);
-    this.#transition(path, (scope) => initialSnapshotOf(plan.machine, scope.forXState, input));
+    const compute = (scope: Scope): unknown => initialSnapshotOf(plan.machine, scope.forXState, input);
+    this.#withMailbox(path, () => this.#transition(path, compute));
   }
 
   #startActor(kind: Kind, path: string, input: unknown): void {
@@ -180,6 +189,31 @@ export class ModelTree implements ScopePort {
     return validated;
   }
 
+  /** As in XState, the events that a machine sends to itself follow in their order, and before any other event. */
+  #withMailbox(path: string, takeFirstStep: () => void): void {
+    const mailbox: AnyEventObject[] = [];
+    this.#mailboxes.set(path, mailbox);
+    takeFirstStep();
+    for (const event of mailbox) this.#process(path, event);
+    this.#mailboxes.delete(path);
+  }
+
+  #process(path: string, event: AnyEventObject): void {
+    if (!isRunning(this.draft.state, path)) return;
+    if (!hasType(event)) throw untypedError(event);
+    const { plan } = this.draft.at(path);
+    const snapshot = this.draft.at(path).snapshot as AnyMachineSnapshot;
+    const saved = saveContext(snapshot.context, this.outside);
+    let hasChangedInPlace: boolean;
+    try {
+      this.#transition(path, (scope) => plan.machine.transition(snapshot, event, scope.forXState));
+    } finally {
+      // Other states share this context.
+      hasChangedInPlace = restoreParts(saved);
+    }
+    if (hasChangedInPlace) throw new ModelGap(`${path} changes its context in place`);
+  }
+
   #transition(path: string, compute: (scope: Scope) => unknown): void {
     const { draft } = this;
     const scope = this.#scopeOf(path);
@@ -187,13 +221,12 @@ export class ModelTree implements ScopePort {
     const before = draft.at(path);
     const snapshot = compute(scope) as AnyMachineSnapshot;
     if (snapshot.status === "error") throw snapshot.error;
+    if (snapshot.status === "stopped") throw new ModelGap(`${path} stops itself`);
+    if (Object.keys(snapshot.children as object).length > FINISHED_CHILDREN_KEPT)
+      throw new ModelGap(`${path} has so many inner actors that a node forgets the finished ones`);
     const isChange = snapshot !== before.snapshot;
-    if (isChange) {
-      const children = snapshot.children as Record<string, unknown>;
-      const invocations = draft.at(path).invocations.filter(({ actor }) => children[actor.id] === actor);
-      draft.change(path, { snapshot, invocations });
-    }
-    for (const deferred of scope.deferred.splice(0)) deferred();
+    if (isChange) draft.change(path, { snapshot });
+    for (const deferred of scope.deferred) deferred();
     if (!isChange) return;
     if (snapshot.status === "active") this.#project(path, before);
     else this.#finish(path, before, snapshot);
@@ -226,7 +259,7 @@ export class ModelTree implements ScopePort {
 
   #finish(path: string, before: Member, snapshot: AnyMachineSnapshot): void {
     this.#report(path);
-    if (path === this.root) return;
+    if (path === this.root) return this.#complete(path);
     if (before.plan.restart === "permanent") throw new ModelGap(`${path} finishes and restarts`);
     if (before.snapshot === null) this.#tellParent(path, { status: "up" });
     this.#end(path);
@@ -241,12 +274,16 @@ export class ModelTree implements ScopePort {
       this.#end(child);
       draft.remove(child);
     }
-    for (const observer of draft.at(path).observers) observer.complete?.();
-    draft.change(path, { invocations: [], observers: [] });
+    this.#complete(path);
     draft.state.timers = draft.state.timers.filter((timer) => timer.path !== path);
     for (const { to, events, behind } of this.calls.take(({ from }) => from === path)) {
       for (const posted of [...events, ...behind]) draft.jobs.push(() => this.#deliver(to, posted));
     }
+  }
+
+  #complete(path: string): void {
+    for (const observer of this.draft.at(path).observers) observer.complete?.();
+    this.draft.change(path, { invocations: [], registered: [], observers: [] });
   }
 
   #followList(path: string): void {

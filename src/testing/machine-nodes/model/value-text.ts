@@ -16,11 +16,29 @@ export function saveOutside(root: object): SavedOutside {
 
 /** Every object keeps its identity, because the user's code may hold an inner one. */
 export function restoreOutside({ parts }: SavedOutside): void {
+  restoreParts(parts);
+}
+
+/** Saves the objects that a context reaches, apart from actors and the outside state. */
+export function saveContext(context: unknown, outside: SavedOutside | null, parts: Parts = new Map()): Parts {
+  if (typeof context !== "object" || context === null || "getSnapshot" in context) return parts;
+  if (parts.has(context) || outside?.parts.has(context) === true) return parts;
+  const own = partsOf(context);
+  parts.set(context, own);
+  for (const part of own) saveContext(part, outside, parts);
+  return parts;
+}
+
+/** Returns whether an object had changed. */
+export function restoreParts(parts: Parts): boolean {
+  let hasChanged = false;
   for (const [target, saved] of parts) {
     const present = partsOf(target);
-    const isSame = present.length === saved.length && present.every((part, index) => Object.is(part, saved[index]));
-    if (!isSame) setParts(target, saved);
+    if (present.length === saved.length && present.every((part, index) => Object.is(part, saved[index]))) continue;
+    setParts(target, saved);
+    hasChanged = true;
   }
+  return hasChanged;
 }
 
 /** All functions count as equal, and so do all actors. */
