@@ -10,7 +10,7 @@ import { type Explorer, RUN_COST } from "./explorer.js";
 import type { MachineRun } from "./machine-run.js";
 import { BEGIN_RACES, DEVIATIONS_MAX } from "./race-steps.js";
 import { type RunStep, stepWithId } from "./run-step.js";
-import { hasProgressed, StepWeights, type WeightedStep } from "./step-weights.js";
+import { drawWeighted, hasProgressed, StepWeights, totalOf, type WeightedStep } from "./step-weights.js";
 
 const STEPS_MAX = 120;
 /** A run takes a random number of steps before it may deviate, up to this. */
@@ -114,20 +114,11 @@ export class RaceWalks {
   #choose(steps: readonly WeightedStep[], mode: Mode): WeightedStep | undefined {
     const deviations = steps.filter(({ step }) => step.isDeviation === true);
     const normal = steps.filter(({ step }) => step.isDeviation !== true);
-    if (deviations.length === 0 || normal.length === 0) return this.#draw(steps);
+    if (deviations.length === 0 || normal.length === 0) return drawWeighted(steps, this.#random);
     const weight = totalOf(deviations);
     const usual = (1 - LATEST_STEP_SHARE) * (this.#usualWeights.get(mode) ?? weight) + LATEST_STEP_SHARE * weight;
     this.#usualWeights.set(mode, usual);
-    return this.#draw(this.#random() < (DEVIATION_CHANCE * weight) / usual ? deviations : normal);
-  }
-
-  #draw(steps: readonly WeightedStep[]): WeightedStep | undefined {
-    let rest = this.#random() * totalOf(steps);
-    for (const step of steps) {
-      rest -= step.weight;
-      if (rest <= 0) return step;
-    }
-    return steps.at(-1);
+    return drawWeighted(this.#random() < (DEVIATION_CHANCE * weight) / usual ? deviations : normal, this.#random);
   }
 }
 
@@ -137,8 +128,4 @@ function isSpent({ taken, finalSteps, idleSteps }: Progress): boolean {
 
 function modeOf({ isOfDescendant }: RunStep): Mode {
   return isOfDescendant === true ? "crashes" : "delays";
-}
-
-function totalOf(steps: readonly WeightedStep[]): number {
-  return steps.reduce((total, { weight }) => total + weight, 0);
 }

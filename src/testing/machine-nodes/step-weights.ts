@@ -97,6 +97,24 @@ export class StepWeights {
   }
 }
 
+interface Weighted {
+  readonly weight: number;
+}
+
+/** Returns a random item, each with a chance in proportion to its weight. */
+export function drawWeighted<Item extends Weighted>(items: readonly Item[], random: () => number): Item | undefined {
+  let rest = random() * totalOf(items);
+  for (const item of items) {
+    rest -= item.weight;
+    if (rest <= 0) return item;
+  }
+  return items.at(-1);
+}
+
+export function totalOf(items: readonly Weighted[]): number {
+  return items.reduce((total, { weight }) => total + weight, 0);
+}
+
 /** Whether the step that the run has just taken has changed a state or sent an event. */
 export function hasProgressed(run: MachineRun, { place }: WeightedStep): boolean {
   return run.machines.active.some(({ machine }) => machine.record.sent.length > 0) || placeOf(run) !== place;

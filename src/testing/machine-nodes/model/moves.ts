@@ -7,7 +7,7 @@ import { describeStep } from "../../actors/steps.js";
 import { SETTLE_MS } from "../machine-run.js";
 import { isRetriedByHost } from "../machine-steps.js";
 import type { MachineTestSettings, TakenOutcome } from "../options.js";
-import { PASS, RESTART } from "../race-steps.js";
+import { arrivalIdOf, PASS, RESTART } from "../race-steps.js";
 import { WAIT } from "../run-step.js";
 import { type Call, type Invocation, isDown, isRunning, type Member, type ModelState } from "./state.js";
 import type { ModelTree } from "./tree.js";
@@ -15,6 +15,8 @@ import type { ModelTree } from "./tree.js";
 export interface Move {
   /** Only a failure needs the id. The function must not hold a state, because the search keeps one for each path. */
   readonly id: () => string;
+  /** The call that arrives. */
+  readonly call?: Call;
   /** The calls that it makes late (RAC1). */
   readonly overtaken: readonly Call[];
   /** Whether it is a deviation even if it overtakes nothing (RAC2). */
@@ -54,7 +56,7 @@ export class Moves {
 
   #arrival(call: Call, timely: readonly Call[]): Move {
     const overtaken = call.isLate ? timely : timely.slice(0, timely.indexOf(call));
-    return { id: idOf(`${call.to} gets a call from ${call.from}`), overtaken, take: () => this.#tree.arrive(call) };
+    return { id: idOf(arrivalIdOf(call.from, call.to)), call, overtaken, take: () => this.#tree.arrive(call) };
   }
 
   #restart(): Move {

@@ -13,9 +13,13 @@ import type { Path } from "../learned-graph.js";
 import type { MachineRun } from "../machine-run.js";
 import type { MachineTestSettings } from "../options.js";
 import type { ModelReport } from "../../../base/node-test-report.js";
-import { BreadthFirstSearch } from "./breadth-first.js";
+import { searchBreadthFirst } from "./breadth-first.js";
+import { searchLateRounds } from "./late-rounds.js";
+import { Visits } from "./visits.js";
 
 const SUSPECTS_MAX = 100;
+/** For each of `maxSteps`, the model's steps so far when each search ends. */
+const STEPS_FACTORS = { breadthFirst: 100, lateRounds: 130 } as const;
 const NOT_RUN = { steps: 0, states: 0, depth: 0, isComplete: false, unrepeated: 0 };
 
 /** @throws NodeTestError, InvalidOptionError */
@@ -42,13 +46,23 @@ async function searchAndConfirm(
   settings: MachineTestSettings,
   { start, suspectsMax }: { readonly start: Path; readonly suspectsMax: number },
 ): Promise<ModelReport> {
-  let search: BreadthFirstSearch | undefined;
-  const failure = await explorer.probe((run) => {
-    search = new BreadthFirstSearch(run, settings);
-    return search.run(suspectsMax);
+  let search: { readonly suspects: readonly Path[]; readonly report: ModelReport } | undefined;
+  const failure = await explorer.probe(async (run) => {
+    const visits = new Visits(run, settings, suspectsMax);
+    const report = await visits.withModelDate(() => searchAll(visits, settings.maxSteps ?? 0));
+    search = { suspects: visits.suspects, report };
   });
   if (failure?.error instanceof InvalidOptionError) throw failure.error;
   if (failure !== null || search === undefined) return { ...NOT_RUN, gaps: [textOf(failure?.error)] };
   for (const path of search.suspects) await explorer.confirm([...start, ...path]); // MSE1
   return search.report;
+}
+
+async function searchAll(visits: Visits, maxSteps: number): Promise<ModelReport> {
+  const { states, depth, hasSeenAll } = await searchBreadthFirst(visits, STEPS_FACTORS.breadthFirst * maxSteps);
+  const hasSeenAllRounds = await searchLateRounds(visits, STEPS_FACTORS.lateRounds * maxSteps);
+  const gaps = [...visits.gaps];
+  const unrepeated = visits.suspects.length;
+  const isComplete = hasSeenAll && hasSeenAllRounds && gaps.length + unrepeated === 0;
+  return { steps: visits.stepCount, states, depth, isComplete, unrepeated, gaps };
 }

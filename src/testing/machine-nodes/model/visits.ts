@@ -1,0 +1,124 @@
+/**
+ * Takes the moves of the model's searches, calls `check`, and gathers _suspects_: the paths on which either throws.
+ *
+ * A _visit_ is a state with its path, and with a copy of the outside state, which is restored before each move from it.
+ */
+import { InvalidOptionError } from "../../../base/errors.js";
+import { textOf } from "../../../base/mishaps.js";
+import { nextTurn } from "../../world/unfaked-clock.js";
+import type { Path } from "../learned-graph.js";
+import type { MachineRun } from "../machine-run.js";
+import type { MachineTestSettings, SentEvent } from "../options.js";
+import { Model } from "./model.js";
+import type { Move } from "./moves.js";
+import { StateKeys } from "./state-keys.js";
+import { ModelGap, type ModelState } from "./state.js";
+import { restoreOutside, type SavedOutside, saveOutside } from "./value-text.js";
+
+/** No sample is sent while so many calls wait, or samples would use up all steps. */
+const BACKLOG_MAX = 3;
+/** How many suspects with one message are kept. */
+const ALIKE_MAX = 10;
+/** After so many steps, the test runner gets a turn of the event loop. */
+const STEPS_PER_TURN = 1_000;
+
+/** The last step of a path. */
+interface Trail {
+  readonly before: Trail | null;
+  readonly id: () => string;
+  readonly sent: readonly SentEvent[];
+}
+
+export interface Visit {
+  readonly state: ModelState;
+  readonly outside: SavedOutside;
+  readonly trail: Trail | null;
+}
+
+export class Visits {
+  readonly origin: Visit;
+  /** The loose ids of each suspect's steps after the start. */
+  readonly suspects: Path[] = [];
+  readonly gaps = new Set<string>();
+  stepCount = 0;
+  readonly #run: MachineRun;
+  readonly #settings: MachineTestSettings;
+  readonly #suspectsMax: number;
+  readonly #model: Model;
+  readonly #outside: object;
+  readonly #keys = new StateKeys();
+  readonly #countsOfMessages = new Map<string, number>();
+
+  /** The run has not started. Its `create` has reset the outside state. @throws InvalidOptionError */
+  constructor(run: MachineRun, settings: MachineTestSettings, suspectsMax: number) {
+    const outside = settings.outside?.();
+    if (typeof outside !== "object" || outside === null)
+      throw new InvalidOptionError("outside", outside, "an object, or a function that returns one");
+    this.#outside = outside;
+    this.#run = run;
+    this.#settings = settings;
+    this.#suspectsMax = suspectsMax;
+    this.#model = new Model(run, settings);
+    this.origin = { state: this.#model.origin, outside: saveOutside(outside), trail: null };
+    if (settings.documents.length > 0) this.gaps.add("the model sends no documents");
+  }
+
+  /** The user's code may hold the run's clock, which shows the model's date during the search. */
+  async withModelDate<Result>(search: () => Promise<Result>): Promise<Result> {
+    const { clock } = this.#run.tree;
+    clock.wallNow = () => this.#model.nowMs;
+    try {
+      return await search();
+    } finally {
+      Reflect.deleteProperty(clock, "wallNow");
+    }
+  }
+
+  mustEnd(stepsMax: number): boolean {
+    return this.stepCount >= stepsMax || this.suspects.length >= this.#suspectsMax;
+  }
+
+  keyOf({ state, outside }: Visit): string {
+    return this.#keys.keyOf(state, outside.text);
+  }
+
+  movesFrom({ state }: Visit): readonly Move[] {
+    const backlog = state.calls.reduce((count, { behind }) => count + 1 + behind.length, 0);
+    return this.#model.movesFrom(state).filter(({ isSample }) => isSample !== true || backlog < BACKLOG_MAX);
+  }
+
+  /** Returns null if the move fails, or meets a gap. */
+  async take(from: Visit, move: Move): Promise<Visit | null> {
+    const model = this.#model;
+    this.stepCount++;
+    if (this.stepCount % STEPS_PER_TURN === 0) await nextTurn();
+    try {
+      restoreOutside(from.outside);
+      const stepped = model.take(from.state, move, from.outside);
+      const trail = { before: from.trail, id: move.id, sent: stepped.sent };
+      const sentSoFar = (): readonly SentEvent[] => stepsOf(trail).flatMap(({ sent }) => sent);
+      const checking = this.#settings.check(model.node, model.situationOf(from.state, move, stepped, sentSoFar));
+      if (checking instanceof Promise) await this.#run.tree.finish(checking);
+      const saved = saveOutside(this.#outside);
+      return { state: stepped.state, outside: saved.text === from.outside.text ? from.outside : saved, trail };
+    } catch (error) {
+      if (error instanceof ModelGap) this.gaps.add(error.message);
+      else this.#suspect(error, { before: from.trail, id: move.id, sent: [] });
+      return null;
+    }
+  }
+
+  #suspect(error: unknown, last: Trail): void {
+    const [message = ""] = textOf(error).split("\n", 1);
+    const count = this.#countsOfMessages.get(message) ?? 0;
+    this.#countsOfMessages.set(message, count + 1);
+    const [_start, ...steps] = stepsOf(last);
+    if (count < ALIKE_MAX) this.suspects.push(steps.map(({ id }) => id()));
+  }
+}
+
+function stepsOf(last: Trail): readonly Trail[] {
+  const trails: Trail[] = [];
+  for (let trail: Trail | null = last; trail !== null; trail = trail.before) trails.unshift(trail);
+  return trails;
+}
