@@ -27,6 +27,16 @@ describe("a bug that needs seven exact samples", () => {
     expect(await failureOf(replayed)).toBe(failure);
   });
 
+  it("is found by the model if it is a misspelt event", async () => {
+    const isOpen = ({ context }: { context: { typed: string } }) => context.typed === CODE;
+    const open = { guard: isOpen, target: "open", actions: sendToNode("door", { type: "unlcok" }) };
+    const states = { shut: { on: { digit: { actions: append } }, always: open }, open: {} };
+    const machine = createMachine({ context: { typed: "" }, initial: "shut", states } as never);
+    const create = tree({ machine, children: [{ id: "door", machine: createMachine({ on: { unlock: {} } }) }] });
+    const test = testNode(create, { ...RACES, maxSteps: 300, events: DIGITS, outside: {} });
+    expect(await failureOf(test)).toContain("did you mean unlock?");
+  });
+
   it("is found in a durable actor, behind a schema", async () => {
     const events = z.object({ type: z.literal("digit"), digit: z.number() });
     const safe = actorKind("safe", keypad, { events } as never);

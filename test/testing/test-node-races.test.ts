@@ -159,7 +159,7 @@ describe("a protocol with many rounds", () => {
     for (const contexts of seen) {
       const note: Check = (_, { view }) => contexts.push(view.context);
       expect((await testNode(create, { ...options, maxSteps: 60, check: note })).isComplete).toBe(false);
-      expect(contexts.length).toBeLessThanOrEqual(3.5 * 60);
+      expect(contexts.length).toBeLessThanOrEqual(4.5 * 60);
     }
     expect(seen[0]).toEqual(seen[1]);
   });

@@ -17,6 +17,8 @@ export interface Stepped {
   readonly state: ModelState;
   /** What the tested node's machine has sent in the step. */
   readonly sent: readonly SentEvent[];
+  /** Whether a misspelt event has arrived for the first time. */
+  readonly hasNewSlip: boolean;
 }
 
 export class Model {
@@ -52,13 +54,14 @@ export class Model {
   /** @throws ModelGap, and what the user's code throws */
   take(from: ModelState, { overtaken, take }: Move, outside: SavedOutside | null = null): Stepped {
     const tree = this.#tree;
+    const { misspeltCount } = tree;
     tree.outside = outside;
     const late = (): ModelState["calls"] =>
       from.calls.map((call) => (overtaken.includes(call) ? { ...call, isLate: true } : call));
     const state = tree.step(overtaken.length === 0 ? from : { ...from, calls: late() }, take);
     const isQuiet = state.calls.every(({ to }) => isDown(state, to));
     if (isQuiet) state.nowMs += SETTLE_MS; // RAC3
-    return { state, sent: tree.calls.sent };
+    return { state, sent: tree.calls.sent, hasNewSlip: tree.misspeltCount > misspeltCount };
   }
 
   /** `sentSoFar` is called only if `check` reads that field. */

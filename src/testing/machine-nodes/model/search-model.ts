@@ -46,15 +46,15 @@ async function searchAndConfirm(
   settings: MachineTestSettings,
   { start, suspectsMax }: { readonly start: Path; readonly suspectsMax: number },
 ): Promise<ModelReport> {
-  let search: { readonly suspects: readonly Path[]; readonly report: ModelReport } | undefined;
+  let search: { readonly paths: readonly Path[]; readonly report: ModelReport } | undefined;
   const failure = await explorer.probe(async (run) => {
     const visits = new Visits(run, settings, suspectsMax);
     const report = await visits.withModelDate(() => searchAll(visits, settings.maxSteps ?? 0));
-    search = { suspects: visits.suspects, report };
+    search = { paths: [...visits.suspects, ...visits.slips], report };
   });
   if (failure?.error instanceof InvalidOptionError) throw failure.error;
   if (failure !== null || search === undefined) return { ...NOT_RUN, gaps: [textOf(failure?.error)] };
-  for (const path of search.suspects) await explorer.confirm([...start, ...path]); // MSE1
+  for (const path of search.paths) await explorer.confirm([...start, ...path]); // MSE1
   return search.report;
 }
 

@@ -10,9 +10,11 @@ import type { AnyEventObject, AnyMachineSnapshot } from "xstate";
 import { isLiveKind } from "../../../actors/live/live-kind.js";
 import { applySchema } from "../../../actors/shard/checks.js";
 import type { NodeChildEvent } from "../../../tree/node/machine/child-news.js";
+import { isUnknownEvent } from "../../../tree/node/machine/events/unknown-events.js";
 import { lastToken, parentPath, pathBelow } from "../../../tree/protocol/path.js";
 import { FINISHED_CHILDREN_KEPT } from "../../../tree/statechart/finished-children.js";
 import { initialSnapshotOf } from "../../../tree/statechart/initial-context.js";
+import { judgeUnknownEvent } from "../../../tree/statechart/misspelt-events.js";
 import { hasType, untypedError } from "../../../tree/statechart/untyped-events.js";
 import { copyOf } from "../../actors/canonical.js";
 import type { MachineTestSettings } from "../options.js";
@@ -46,6 +48,10 @@ export class ModelTree implements ScopePort {
   readonly calls: Calls;
   /** The outside state before this step. A context may refer to it. */
   outside: SavedOutside | null = null;
+  /** How many different misspelt events have arrived, on all paths. */
+  misspeltCount = 0;
+  /** Each receiver with each type that it has got. */
+  readonly #judged = new Set<string>();
   readonly #scopes = new Map<string, Scope>();
   /** The events that wait for each machine that is in a transition. */
   readonly #mailboxes = new Map<string, AnyEventObject[]>();
@@ -179,7 +185,16 @@ export class ModelTree implements ScopePort {
       return;
     }
     if (kind !== undefined && create !== undefined && !(to in members)) this.#startActor(kind, to, create.input);
+    this.#noteIfMisspelt(to, validated.type);
     this.send(to, validated);
+  }
+
+  #noteIfMisspelt(to: string, type: string): void {
+    const machine = this.draft.state.members[to]?.plan.machine;
+    const name = `${to} ${type}`;
+    if (machine === undefined || this.#judged.has(name)) return;
+    this.#judged.add(name);
+    if (isUnknownEvent(machine, type) && judgeUnknownEvent(machine, type).isMisspelt) this.misspeltCount++;
   }
 
   /** Returns a copy of the event, or why the schema rejects it. */

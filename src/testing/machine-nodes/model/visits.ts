@@ -39,6 +39,8 @@ export class Visits {
   readonly origin: Visit;
   /** The loose ids of each suspect's steps after the start. */
   readonly suspects: Path[] = [];
+  /** The same for the first path to each misspelt event, which only real nodes report. */
+  readonly slips: Path[] = [];
   readonly gaps = new Set<string>();
   stepCount = 0;
   readonly #run: MachineRun;
@@ -96,6 +98,7 @@ export class Visits {
       restoreOutside(from.outside);
       const stepped = model.take(from.state, move, from.outside);
       const trail = { before: from.trail, id: move.id, sent: stepped.sent };
+      if (stepped.hasNewSlip) this.slips.push(pathOf(trail));
       const sentSoFar = (): readonly SentEvent[] => stepsOf(trail).flatMap(({ sent }) => sent);
       const checking = this.#settings.check(model.node, model.situationOf(from.state, move, stepped, sentSoFar));
       if (checking instanceof Promise) await this.#run.tree.finish(checking);
@@ -112,9 +115,13 @@ export class Visits {
     const [message = ""] = textOf(error).split("\n", 1);
     const count = this.#countsOfMessages.get(message) ?? 0;
     this.#countsOfMessages.set(message, count + 1);
-    const [_start, ...steps] = stepsOf(last);
-    if (count < ALIKE_MAX) this.suspects.push(steps.map(({ id }) => id()));
+    if (count < ALIKE_MAX) this.suspects.push(pathOf(last));
   }
+}
+
+function pathOf(last: Trail): Path {
+  const [_start, ...steps] = stepsOf(last);
+  return steps.map(({ id }) => id());
 }
 
 function stepsOf(last: Trail): readonly Trail[] {
