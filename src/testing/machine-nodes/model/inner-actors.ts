@@ -3,6 +3,7 @@
  * states share each one. What they are doing is in the machine's `Member`.
  */
 import type { AnyActor, AnyEventObject } from "xstate";
+import { propertyOf } from "../../../base/mishaps.js";
 import { nodeChildren } from "../../../tree/node/machine/node-children.js";
 import { STAYS_IN_TREE } from "../../../tree/statechart/logic.js";
 import type { MachineTestSettings } from "../options.js";
@@ -40,7 +41,7 @@ export class InnerActors {
     this.#adopted.add(actor);
     this.#replaceMethods(actor, name);
     if ("root" in logic || logic.start === undefined) draft.giveUp(`${path} has the inner actor ${name}`);
-    if (actor.options.syncSnapshot === true) draft.giveUp(`${path} follows the snapshots of ${name}`);
+    if (propertyOf(actor.options, "syncSnapshot") === true) draft.giveUp(`${path} follows the snapshots of ${name}`);
     if (!hasStandIn && logic !== nodeChildren) {
       const reallyRuns = path === root || STAYS_IN_TREE in logic;
       if (reallyRuns) draft.giveUp(`${path}: ${name} has no stand-in`);
