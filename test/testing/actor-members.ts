@@ -24,7 +24,7 @@ interface Step {
 }
 
 const note = (text: (step: Step) => unknown) =>
-  assign(((step: Step) => ({ seen: [...step.context.seen, String(text(step))].slice(-4) })) as never);
+  assign((step: Step) => ({ seen: [...step.context.seen, String(text(step))].slice(-4) }));
 const noteEvent = { actions: note(({ event }) => event.type) };
 const toSelf = (type: string, options?: object) => sendTo(({ self }) => self, { type }, options);
 const sendNow = (type: (step: Step) => string) => (step: Step) => step.self.send({ type: type(step) });
@@ -125,7 +125,8 @@ export const REPEATED_SYSTEM_ID = {
 };
 
 /** The node has a parent, and its machine notes each event that the config has no transition for. */
-export function treeWith({ on, ...config }: { readonly on?: object }) {
+export function treeWith(given: object) {
+  const { on, ...config } = given as { readonly on?: object };
   const machine = setup({ actors: { work: fromPromise(async () => {}) } }).createMachine({
     context: { seen: [] },
     ...config,
@@ -133,7 +134,7 @@ export function treeWith({ on, ...config }: { readonly on?: object }) {
   } as never);
   const events = [{ type: "a" }, { type: "b" }];
   return {
-    create: (here: Here) => createNode({ path: "site.top", machine, ...here }),
+    create: (here: Here) => createNode({ path: "site.top", machine: machine as never, ...here }),
     options: { subtree: true, races: true, outside: {}, events, invocations: { work: [{ output: 1 }] } },
   };
 }

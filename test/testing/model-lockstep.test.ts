@@ -78,8 +78,8 @@ function isSimplified(before: ModelState, id: string, after: ModelState, { races
     after.members[to]?.plan.actor === undefined &&
     to in after.members &&
     before.calls.some((call) => call.to === to);
-  const listings = machines.own.machine.record.passed.map((states) => !states.includes("s0"));
-  const isListedBriefly = (to: string) => !(to in before.members) && !(to in after.members) && listings.includes(true);
+  const hasListed = machines.own.machine.record.passed.some((states) => !states.includes("s0"));
+  const isListedBriefly = (to: string) => !(to in before.members) && !(to in after.members) && hasListed;
   const isSettled = after.calls.length === 0 && before.downSinceMs === null && races.isSettled;
   return (
     (hasEnd && !isSettled) ||

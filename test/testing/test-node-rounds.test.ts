@@ -51,7 +51,7 @@ describe.for(Object.entries(ROUND_TREES))("%s", ([, treeOf]) => {
           if (step !== undefined) await run.take(step);
         }
       });
-      return String(failure?.error ?? "passes");
+      return failure === null ? "passes" : String(failure.error);
     };
     expect(await follow(true)).toContain(REASON);
     expect(await follow(false)).toBe("passes");

@@ -13,8 +13,8 @@ import type { TestedMachine } from "./tested-machine.js";
 
 /** The chance of the arrival at an untried moment. */
 const CHANCES = { laterRound: 0.6, other: 0.25 } as const;
-/** The chance that a run goes on with a repeat of the call, when it sees one. */
-const REPEAT_CHANCE = 0.6;
+/** The moment at which a repeat begins to wait behind the call. Every second run that sees it holds the repeat. */
+const REPEAT = "repeat";
 
 /** With `holdRepeat`, the call arrives and the next one of its sender is held. */
 export type Decision = "hold" | "deliver" | "holdRepeat";
@@ -27,8 +27,8 @@ export class HeldCall {
   #hasHadInput = false;
   #hasLeftState = false;
   #isRepeat = false;
-  /** The number of events behind the call at the last decision. */
-  #behindCount = 0;
+  /** Whether an event has waited behind the call at an earlier decision. */
+  #hasHadBehind = false;
 
   private constructor(run: MachineRun, site: Site, { call }: Travelling) {
     this.#run = run;
@@ -50,10 +50,9 @@ export class HeldCall {
   decide(random: () => number, { wasInput }: { readonly wasInput: boolean }): Decision {
     const travelling = travellingAt(this.#run, this.#site);
     if (travelling === undefined) return "deliver";
-    if (this.#hasNewRepeat(travelling) && random() < REPEAT_CHANCE) {
+    if (this.#hasNewRepeat(travelling) && this.#takesRepeat()) {
       this.#isRepeat = true;
       this.#hasHadInput = false;
-      this.#behindCount = 0;
       return "holdRepeat";
     }
     const receiver = this.#run.machines.at(travelling.call.to)?.machine;
@@ -72,11 +71,19 @@ export class HeldCall {
     return isDelivered ? "deliver" : "hold";
   }
 
+  #takesRepeat(): boolean {
+    const { sort } = this.#site;
+    sort.laterRounds.add(REPEAT);
+    sort.repeatCount++;
+    return sort.repeatCount % 2 === 1;
+  }
+
+  /** ROU3 */
   #hasNewRepeat({ call }: Travelling): boolean {
     const behind = call.queued().slice(call.events.length);
-    const added = behind.slice(this.#behindCount);
-    this.#behindCount = behind.length;
-    return !this.#isRepeat && added.some(({ type }) => type === call.events[0]?.type);
+    const isNew = !this.#hasHadBehind;
+    this.#hasHadBehind ||= behind.length > 0;
+    return isNew && behind.some(({ type }) => type === call.events[0]?.type);
   }
 }
 

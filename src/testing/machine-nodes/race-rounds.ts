@@ -7,7 +7,8 @@
  * ROU1. Apart from the held call, the oldest call arrives first. An input comes only when no other call is on its way.
  * ROU2. The call arrives when its receiver has moved on and would take it, most often in the same state as before.
  * ROU3. The runtime never doubles an event, but a sender may repeat one, which then waits behind the held call. The run
- *       may deliver the call and hold that repeat.
+ *       may then deliver the call at once, and hold that repeat. It holds no event that has already waited behind a held
+ *       call, because the two delays could exceed the runtime's limit (RAC4).
  * ROU4. Each step is one that `race-steps.ts` offers, so the path is possible. A hold counts as one deviation.
  */
 import { seededRandom } from "../world/prng.js";
@@ -22,8 +23,12 @@ import { drawWeighted, StepWeights, type WeightedStep } from "./step-weights.js"
 /** So many runs hold nothing and only look for sites, and then each `SURVEY_EVERY`th one. */
 const FIRST_SURVEYS = 2;
 const SURVEY_EVERY = 12;
-/** The most inputs of such a run, of a hold, and after the held call has arrived. */
-const INPUTS_MAX = { survey: 12, hold: 8, aftermath: 3 } as const;
+/** Such a run, a hold, and the time after it each end once they have had both so many inputs and so many steps. */
+const LENGTHS = {
+  survey: { inputs: 12, steps: 0 },
+  hold: { inputs: 7, steps: 30 },
+  aftermath: { inputs: 2, steps: 14 },
+} as const;
 /** The most steps after a site, because machines may answer each other for ever. */
 const STEPS_MAX = 100;
 
@@ -31,9 +36,10 @@ const STEPS_MAX = 100;
 interface Progress {
   readonly site: Site | undefined;
   readonly inputs: WeightedStep[];
-  phase: keyof typeof INPUTS_MAX;
+  phase: keyof typeof LENGTHS;
   /** In this phase. */
   inputCount: number;
+  stepCount: number;
   /** Since the last input. */
   arrivalCount: number;
   held: HeldCall | null;
@@ -76,6 +82,7 @@ export class RaceRounds {
       inputs: [],
       phase: "survey",
       inputCount: 0,
+      stepCount: 0,
       arrivalCount: 0,
       held: null,
       wasInput: false,
@@ -96,6 +103,7 @@ export class RaceRounds {
 
   #next(run: MachineRun, progress: Progress): RunStep | undefined {
     if (progress.wasInput) this.#weights.learn(run, progress.inputs);
+    progress.stepCount++;
     const arrival = this.#release(run, progress) ?? this.#arrival(run, progress);
     progress.wasInput = arrival === undefined;
     if (arrival === undefined) return this.#input(run, progress);
@@ -110,6 +118,7 @@ export class RaceRounds {
     const decision = held.decide(this.#random, progress);
     if (decision === "hold") return undefined;
     progress.inputCount = 0;
+    progress.stepCount = 0;
     if (decision === "deliver") {
       progress.phase = "aftermath";
       progress.held = null;
@@ -124,14 +133,15 @@ export class RaceRounds {
       const arrivalId = arrivalIdOf(travelling.from.path, travelling.call.to);
       const step = run.steps.find(({ looseId }) => looseId === arrivalId);
       if (step === undefined || (held !== null && arrivalId === site?.arrivalId)) continue;
-      if (holds < DEVIATIONS_MAX) this.#sites.note(run, travelling, holds);
+      if (holds < DEVIATIONS_MAX && arrivalId !== site?.arrivalId) this.#sites.note(run, travelling, holds); // ROU3
       return step;
     }
     return run.steps.find(({ kind }) => kind === "recovery");
   }
 
   #input(run: MachineRun, progress: Progress): RunStep | undefined {
-    if (progress.inputCount >= INPUTS_MAX[progress.phase]) return undefined;
+    const length = LENGTHS[progress.phase];
+    if (progress.inputCount >= length.inputs && progress.stepCount >= length.steps) return undefined;
     const inputs = run.steps.filter(({ kind }) => kind === "machine");
     const last = progress.inputs.at(-1);
     if (last !== undefined) this.#arrivalCounts.set(last.move, progress.arrivalCount);

@@ -29,9 +29,11 @@ export interface Sort {
   /** Shortest first. */
   sites: readonly Site[];
   runCount: number;
+  /** The runs in which the sender has repeated the call. */
+  repeatCount: number;
   /** How often its call was delivered at each moment that `HeldCall` has seen. */
   readonly deliveries: Map<string, number>;
-  /** Those of the moments that are in a later round. */
+  /** Those of the moments that are in a later round, or may lead to one. */
   readonly laterRounds: Set<string>;
 }
 
@@ -53,6 +55,7 @@ export class Sites {
     const sort: Sort = this.#sorts.get(name) ?? {
       sites: [],
       runCount: 0,
+      repeatCount: 0,
       deliveries: new Map(),
       laterRounds: new Set(),
     };
@@ -67,7 +70,6 @@ export class Sites {
 
   /** Chooses a site of a sort with few runs so far, and counts the run. Of equals, the latest sort lies deepest in the protocol. */
   take(): Site | undefined {
-    const shareOf = (sort: Sort): number => sort.runCount / Math.sqrt(runsOf(sort));
     const [sort] = [...this.#sorts.values()]
       .filter(isOpen)
       .toReversed()
@@ -77,6 +79,11 @@ export class Sites {
     const weighted = sort.sites.map((site) => ({ site, weight: 1 / lengthOf(site) ** 2 }));
     return drawWeighted(weighted, this.#random)?.site;
   }
+}
+
+/** With the square root, a promising sort does not take all runs before the others have had their first ones. */
+function shareOf(sort: Sort): number {
+  return sort.runCount / Math.sqrt(runsOf(sort));
 }
 
 function isOpen(sort: Sort): boolean {

@@ -6,6 +6,7 @@ import type { AnyActor, AnyEventObject } from "xstate";
 import { propertyOf } from "../../../base/mishaps.js";
 import { nodeChildren } from "../../../tree/node/machine/node-children.js";
 import { STAYS_IN_TREE } from "../../../tree/statechart/logic.js";
+import { hasType } from "../../../tree/statechart/untyped-events.js";
 import type { MachineTestSettings } from "../options.js";
 import { nameOf } from "../tested-machine.js";
 import type { Draft, Invocation } from "./state.js";
@@ -66,7 +67,7 @@ export class InnerActors {
     const path = this.#path;
     if (!this.#adopted.has(target)) draft.giveUp(`${path} sends to an actor that is not its own`);
     // XState ends or fails an actor at these.
-    if (event === null || event === undefined || `${event.type}`.startsWith("xstate."))
+    if (event === null || event === undefined || (hasType(event) && event.type.startsWith("xstate.")))
       draft.giveUp(`${path} sends one of XState's own events, or none, to an inner actor`);
     const note = (each: Invocation): Invocation =>
       each.actor === target ? { ...each, received: [...each.received, event] } : each;

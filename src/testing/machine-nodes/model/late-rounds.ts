@@ -16,7 +16,8 @@ const ARRIVALS_PER_INPUT = 50;
 interface Hold {
   readonly from: string;
   readonly to: string;
-  readonly isRepeat: boolean;
+  /** Whether an event has waited behind the call before the last move (ROU3). */
+  readonly hasHadBehind: boolean;
   readonly hasHadInput: boolean;
 }
 
@@ -65,10 +66,14 @@ export async function searchLateRounds(visits: Visits, stepsMax: number): Promis
 
 function choicesOf(reached: Reached, moves: readonly Move[]): readonly Choice[] {
   const { hold } = reached;
-  if (typeof hold !== "string") return [...ordinaryChoices(moves, hold), ...releases(reached, hold, moves)];
+  if (typeof hold !== "string") {
+    const hasBehind = reached.visit.state.calls.some((call) => isHeld(call, hold) && call.behind.length > 0);
+    const nextHold = { ...hold, hasHadBehind: hold.hasHadBehind || hasBehind };
+    return [...ordinaryChoices(moves, nextHold), ...releases(reached, hold, moves)];
+  }
   const oldest = moves.find(({ call }) => call !== undefined)?.call;
   if (hold === "over" || oldest === undefined) return ordinaryChoices(moves, hold);
-  const newHold = { from: oldest.from, to: oldest.to, isRepeat: false, hasHadInput: false };
+  const newHold = { from: oldest.from, to: oldest.to, hasHadBehind: oldest.behind.length > 0, hasHadInput: false };
   return [...ordinaryChoices(moves, hold), ...ordinaryChoices(moves, newHold)];
 }
 
@@ -86,8 +91,8 @@ function releases({ visit, arrivals, receiver }: Reached, hold: Hold, moves: rea
   if (move?.call === undefined || !hold.hasHadInput) return [];
   const { events, behind } = move.call;
   const snapshot = visit.state.members[hold.to]?.snapshot;
-  const hasRepeat = !hold.isRepeat && behind.some(({ event }) => event.type === events[0]?.event.type);
-  const repeats = hasRepeat ? [{ move, hold: { ...hold, isRepeat: true, hasHadInput: false } }] : [];
+  const hasRepeat = !hold.hasHadBehind && behind.some(({ event }) => event.type === events[0]?.event.type);
+  const repeats = hasRepeat ? [{ move, hold: { ...hold, hasHadBehind: true, hasHadInput: false } }] : [];
   if (arrivals > 0 && receiver !== hold.to) return repeats;
   // A guard may read the outside state.
   restoreOutside(visit.outside);
