@@ -10,7 +10,7 @@ import { isBytes, isPlainPrototype } from "../../base/realms.js";
 import { storedValueOf } from "./stored-value.js";
 
 /** How one class of objects is taken apart and put together. */
-interface Kind<Value extends object = never> {
+interface Kind<Value extends object> {
   sizeOf(value: Value): number;
   partsOf(value: Value): unknown[];
   rebuild(parts: unknown[], changed: Value): object;
@@ -103,7 +103,7 @@ export class OriginalData {
 
   /** Returns the parts that it has kept. */
   #keep(value: object): readonly unknown[] {
-    const kind = kindOf(value) as Kind<object> | null;
+    const kind = kindOf(value);
     if (kind === null || (kind === RECORD && (this.#partsLeft <= 0 || largeRecords.has(value)))) return [];
     const size = kind.sizeOf(value);
     const parts = size <= this.#partsLeft ? kind.partsOf(value) : null;
@@ -115,7 +115,7 @@ export class OriginalData {
 }
 
 /** Null for a proxy, and for an instance of any other class. */
-function kindOf(value: object): Kind | null {
+function kindOf(value: object): Kind<object> | null {
   if (types.isProxy(value)) return null;
   if (Array.isArray(value)) return ARRAY;
   if (isPlainPrototype(Object.getPrototypeOf(value) as object | null)) return RECORD;

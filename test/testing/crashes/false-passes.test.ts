@@ -18,6 +18,7 @@ import { crashOfChild, crashOfLiveActor, type Fields } from "./crashed.js";
 
 const machineOf = (config: object): AnyStateMachine => createMachine({ id: "till", ...config });
 const events = (...types: string[]) => types.map((type) => ({ type }));
+let isInProduction = false;
 const idle = fromCallback(() => {});
 
 /** Throws if the bug is there and the step has come to it. */
@@ -206,7 +207,7 @@ const UNTOLD: Record<string, Row> = {
     options: ACTIONS,
   },
   "a random number in an action": {
-    config: (ok) => inAction({}, () => bug(ok, Math.random() >= 0 && vi.isMockFunction(process.emitWarning))),
+    config: (ok) => inAction({}, () => bug(ok, Math.random() >= 0 && isInProduction)),
     options: ACTIONS,
   },
   "an environment variable": { config: (ok) => inAssign({}, () => bug(ok, process.env["TILL_MODE"])) },
@@ -258,10 +259,10 @@ const UNTOLD_FROM_OLDEST: Record<string, Row> = {
 /** The crash happens in surroundings that the replay lacks. */
 async function reportOf(crashOf: typeof crashOfChild, { config, events: sent = events("go") }: Row) {
   vi.stubEnv("TILL_MODE", "strict");
-  vi.spyOn(process, "emitWarning");
+  isInProduction = true;
   const report = await crashOf(machineOf(config(false)), sent);
   vi.unstubAllEnvs();
-  vi.restoreAllMocks();
+  isInProduction = false;
   return report;
 }
 
