@@ -8,22 +8,29 @@ import type { NodeCore } from "../../core/core.js";
 /** An event of plain JSON up to this size is copied without being encoded, and counts as this size. */
 const SMALL_EVENT_BYTES = 512;
 
+/** A copy of an event. A large one waits encoded, because its objects can take sixty times as much memory. */
+export type KeptEvent = AnyEventObject | Uint8Array;
+
+export function eventOf({ event }: { readonly event: KeptEvent }): AnyEventObject {
+  return event instanceof Uint8Array ? (decodePayload(event, "event") as AnyEventObject) : event;
+}
+
 /** An event that cannot be sent stays as it is, and its delivery reports why. */
 export function copyOfEvent(event: AnyEventObject): AnyEventObject {
   try {
-    return measuredCopyOf(event).event;
+    return eventOf(measuredCopyOf(event));
   } catch {
     return event;
   }
 }
 
 /** Returns a copy and its size. @throws if the event cannot be encoded, or does not fit into a message of `sender` */
-export function measuredCopyOf(given: AnyEventObject, sender?: NodeCore): { event: AnyEventObject; bytes: number } {
+export function measuredCopyOf(given: AnyEventObject, sender?: NodeCore): { event: KeptEvent; bytes: number } {
   const small = copyIfSmall(given, SMALL_EVENT_BYTES, true);
   if (small !== undefined) return { event: small, bytes: SMALL_EVENT_BYTES };
   const encoded = encodeEvent(given);
   sender?.fitting(encoded);
-  return { event: decodePayload(encoded, "event") as AnyEventObject, bytes: encoded.length };
+  return { event: encoded, bytes: encoded.length };
 }
 
 /** Most events hold no error, and are not searched for one. @throws UnsupportedPayloadError */
