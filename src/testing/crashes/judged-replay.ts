@@ -93,10 +93,10 @@ export class JudgedReplay implements Surroundings {
   #verdictOn(thrown: unknown): Verdict {
     const { report } = this.#options;
     // Reading an error's stand-in would add a gap.
-    const gaps = this.#replay.gapsText;
+    const lack = this.#missedProof() ?? this.#replay.gapsText;
     const message = messageOf(thrown);
     if (!isReportedAs(thrown, report.error.message))
-      return { type: "fails", error: cannotTell(report, gaps ?? `it fails with another error: ${message}`, thrown) };
+      return { type: "fails", error: cannotTell(report, lack ?? `it fails with another error: ${message}`, thrown) };
     if (this.#replay.crashed.thrownBy !== "actor") return { type: "fails", error: thrown };
     const cause = Object.assign(new Error(), report.error);
     const error = new Error(`no onError takes this error of an actor, which a replay does not run: ${message}`, {

@@ -108,8 +108,8 @@ export type Mark =
   | readonly [type: "Set" | "Map", entries: readonly unknown[]]
   /** `bare` is an object without a prototype, and `object` one that has the marker's key. */
   | readonly [type: "bare" | "object", fields: object]
-  /** An array that also has named fields, such as the match of a regular expression. */
-  | readonly [type: "array", fields: object]
+  /** An array with holes, or with named fields, as the match of a regular expression has. */
+  | readonly [type: "array", fields: object, length: number]
   | readonly [type: "Error", className: string, fields: object]
   /** The object that is also at an earlier place. */
   | readonly [type: "same", place: string]

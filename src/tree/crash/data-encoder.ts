@@ -164,9 +164,9 @@ export class DataEncoder {
     if (items.length * VALUE_LENGTH > this.#lengthLeft) throw TOO_LARGE;
     const names = Object.keys(items);
     const hasNamedField = names.length > 0 && !/^\d+$/.test(names.at(-1) as string);
-    if (!hasNamedField) return this.#items(items, place, depth);
+    if (!hasNamedField && names.length === items.length) return this.#items(items, place, depth);
     const entries = names.map((name): Entry => [name, storedValueOf(items, name)]);
-    return this.#marked("array", this.#fields(entries, place, depth));
+    return this.#marked("array", this.#fields(entries, place, depth), items.length);
   }
 
   #base64(bytes: Uint8Array): string {

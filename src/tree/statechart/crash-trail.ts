@@ -19,6 +19,8 @@ export class CrashTrail {
   readonly #failed = new FailedSteps();
   /** The action that has thrown in each machine. */
   readonly #actions = new WeakMap<object, string>();
+  /** Those at the root's failure. The error of a child makes XState stop all others before anybody hears of it. */
+  #systemIds: readonly string[] | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -67,13 +69,8 @@ export class CrashTrail {
   complete(root: AnyActorRef, cause: CrashCause): CrashCause {
     const { original } = this.#begun.get(root) ?? {};
     const action = this.#actions.get(root);
-    return {
-      ...cause,
-      original,
-      action,
-      inner: this.#failed.below(cause),
-      systemIds: runningSystemIds(root, cause.before),
-    };
+    const systemIds = this.#systemIds ?? runningSystemIds(root, cause.before);
+    return { ...cause, original, action, inner: this.#failed.below(cause), systemIds };
   }
 
   /** As `complete`, for an async action of any machine. Call it in the action's step, and its result at the rejection. */
@@ -86,7 +83,9 @@ export class CrashTrail {
 
   #fail(actor: AnyActorRef, thrownBy: FailedStep["thrownBy"], action?: string): void {
     const step = this.#stepOf(actor, thrownBy, action);
-    if (step !== null) this.#failed.add(actor, step);
+    if (step === null) return;
+    this.#failed.add(actor, step);
+    if (actor["_parent"] === undefined) this.#systemIds ??= runningSystemIds(actor, step.before);
   }
 
   #stepOf(actor: AnyActorRef, thrownBy: FailedStep["thrownBy"], action: string | undefined): FailedStep | null {

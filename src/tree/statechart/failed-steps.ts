@@ -28,7 +28,9 @@ export class FailedSteps {
 
   #causeOf({ thrownBy, before, event }: FailedStep): InnerStep | null {
     if (thrownBy !== "actor") return null;
-    const child = propertyOf(before?.children, event.type.slice(CHILD_ERROR.length)) as AnyActorRef | undefined;
+    // A child that was spawned without an id is not listed under the one that it gets.
+    const children = Object.values<AnyActorRef | undefined>(before?.children ?? {});
+    const child = children.find((each) => CHILD_ERROR + each?.id === event.type);
     const step = child && this.#byActor.get(child);
     return child === undefined || step === undefined ? null : asInnerStep(child, step);
   }

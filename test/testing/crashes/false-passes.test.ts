@@ -16,7 +16,8 @@ import { nodeOf } from "../../../src/index.js";
 import { replayCrash } from "../../../src/testing/index.js";
 import { crashOfChild, crashOfLiveActor, type Fields } from "./crashed.js";
 
-const machineOf = (config: object): AnyStateMachine => createMachine({ id: "till", ...config });
+const machineOf = ({ actors, ...config }: Fields): AnyStateMachine =>
+  createMachine({ id: "till", ...config }, { actors });
 const events = (...types: string[]) => types.map((type) => ({ type }));
 let isInProduction = false;
 const idle = fromCallback(() => {});
@@ -135,6 +136,27 @@ const REPEATED: Record<string, Row> = {
   "an invoked machine's async action": {
     config: (ok) => withChild(inAction({}, async () => bug(ok))),
     options: ACTIONS,
+  },
+  "the holes of a list, in an action": {
+    config: (ok) =>
+      inAction(
+        () => ({ rows: Object.assign([], { length: 2 }) }),
+        ({ context }) => bug(ok, !(0 in context.rows)),
+      ),
+    options: ACTIONS,
+  },
+  "the id of a sibling, in an invoked machine's action": {
+    config: (ok) => ({
+      ...withChild(inAction({}, ({ system }) => bug(ok, system.get("line")))),
+      entry: spawnChild(idle, { id: "a", systemId: "line" }),
+    }),
+    options: ACTIONS,
+  },
+  "the start of a machine that was spawned without an id": {
+    config: (ok) => ({
+      on: { go: { actions: spawnChild("scale") } },
+      actors: { scale: createMachine({ context: () => ({ price: bug(ok) }) }) },
+    }),
   },
   "an invoked machine's input": {
     config: (ok) => withChild({ context: ({ input }: Fields) => ({ price: bug(ok, input === 7) }) }),

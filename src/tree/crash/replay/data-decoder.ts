@@ -5,7 +5,7 @@
  * The use of a hidden or omitted value cannot be noticed, so that is a gap at once.
  */
 import { isPlainPrototype } from "../../../base/realms.js";
-import { ERROR_CLASSES, looksHidden, MARKER, placeBelow } from "../crash-report.js";
+import { ERROR_CLASSES, looksHidden, MARKER, placeBelow, REPORT_LENGTH_MAX } from "../crash-report.js";
 import { badReport } from "./bad-report.js";
 import { standIn } from "./stand-in.js";
 
@@ -82,7 +82,7 @@ export class DataDecoder {
       case "object":
         return this.#fill(keep({}), first, place);
       case "array":
-        return this.#fill(keep([]), first, place);
+        return this.#fill(keep(withLength(place, second)), first, place);
       case "Error":
         return this.#fill(keep(newError(place, first)), second, place, { enumerable: false });
       case "same":
@@ -120,6 +120,12 @@ export class DataDecoder {
     }
     return map;
   }
+}
+
+function withLength(place: string, length: unknown): unknown[] {
+  if (typeof length !== "number" || !Number.isInteger(length) || length < 0 || length > REPORT_LENGTH_MAX)
+    throw badMarker(place);
+  return Object.assign([], { length });
 }
 
 function newError(place: string, className: unknown): Error {

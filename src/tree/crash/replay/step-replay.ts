@@ -32,6 +32,7 @@ export class StepReplay {
   readonly #inner: InnerCrash | undefined;
   /** Begins the names of this machine's places in the report. */
   readonly #prefix: string;
+  #hasReadActor = false;
 
   constructor(options: ReplayOptions) {
     const { report, innerPlace, isFromOldest } = options;
@@ -67,7 +68,10 @@ export class StepReplay {
     if (this.gaps.size === 0) return null;
     const shown = [...this.gaps].slice(0, GAPS_SHOWN_MAX);
     const more = this.gaps.size > shown.length ? ` and ${this.gaps.size - shown.length} more` : "";
-    return `the report lacks ${shown.join(", ")}${more}; put a stand-in at that place of the report`;
+    const remedy = this.#hasReadActor
+      ? "a replay has no state of other actors, so test this step with testNode or testApp"
+      : "put a stand-in at that place of the report";
+    return `the report lacks ${shown.join(", ")}${more}; ${remedy}`;
   }
 
   /** `prefix` leads from the report to the decoded values. */
@@ -122,16 +126,27 @@ export class StepReplay {
   }
 
   #actor(id: string): AnyActorRef {
-    return standIn("actor", { id }, () => this.gaps.add(`the state of the actor ${id}`)) as AnyActorRef;
+    const onUse = (): void => {
+      this.#hasReadActor = true;
+      this.gaps.add(`the state of the actor ${id}`);
+    };
+    return standIn("actor", { id }, onUse) as AnyActorRef;
   }
 
   /** The ids of actors deeper in the system are those at the crash, so they do not count for earlier steps. */
   #registered(children: ReadonlyMap<string, AnyActorRef>): RunOptions["registered"] {
-    const others = this.earlier === null ? (this.#options.report.systemIds ?? []) : [];
+    const others = this.earlier === null ? this.#allSystemIds() : [];
     const registered = new Map<string, AnyActorRef | null>(others.map((id) => [id, this.#actor(id)]));
     for (const [id, child] of children) registered.set(id, child);
     if (this.crashed.systemId !== undefined) registered.set(this.crashed.systemId, null);
     return registered;
+  }
+
+  /** An inner machine's actors were stopped before its error reached the outermost one. */
+  #allSystemIds(): string[] {
+    const { systemIds = [], inner = [] } = this.#options.report;
+    const outer = inner.slice(0, this.#options.innerPlace ?? 0);
+    return [...systemIds, ...outer.flatMap(({ children }) => children.flatMap(([, systemId]) => systemId ?? []))];
   }
 
   #parent(): RunOptions["parent"] {
