@@ -1,4 +1,7 @@
 /** Every kind of machine forgets its finished children by the same rule. */
+import { setImmediate as nextIteration } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
 import {
   type AnyActorRef,
@@ -8,7 +11,9 @@ import {
   createMachine,
   enqueueActions,
   forwardTo,
+  fromPromise,
   sendTo,
+  spawnChild,
 } from "xstate";
 import { REMOVAL_BATCH } from "../../src/tree/statechart/child-pruner.js";
 import { FINISHED_CHILDREN_KEPT as KEPT } from "../../src/tree/statechart/finished-children.js";
@@ -107,6 +112,20 @@ describe.each(["supervised", "live"] as const)("a %s machine", (kind) => {
     const { seen, machine } = dispatcher({ context });
     await run(kind, machine, MANY);
     expect(seen.ids).toEqual(["held", ...LATEST]);
+  });
+
+  it("releases the input of a finished child", async () => {
+    const inputs: WeakRef<object>[] = [];
+    const upload = fromPromise<void, object>(async ({ input }) => void inputs.push(new WeakRef(input)));
+    const spawn = spawnChild("upload", { id: "upload", input: () => ({ file: "large" }) });
+    await using running = await runAs(kind, machineOf({ on: { spawn: { actions: spawn } } }, { upload }), ["a"]);
+    for (const type of ["spawn", "look"]) await running.send("a", { type });
+    await nextIteration();
+
+    setFlagsFromString("--expose-gc");
+    (runInNewContext("gc") as () => void)();
+
+    expect(inputs.map((input) => input.deref())).toEqual([undefined]);
   });
 
   it("still fails at an event for a misspelled child", async () => {

@@ -1,6 +1,14 @@
 /** Each machine starts from its own copy of a literal `context`, however it is run. */
 import { describe, expect, it } from "vitest";
-import { type AnyActorLogic, type AnyStateMachine, assign, enqueueActions, forwardTo, spawnChild } from "xstate";
+import {
+  type AnyActorLogic,
+  type AnyStateMachine,
+  assign,
+  enqueueActions,
+  forwardTo,
+  fromTransition,
+  spawnChild,
+} from "xstate";
 import { createNode, machineAt } from "../../src/index.js";
 import { type Here, replayCrash, testActor, testNode } from "../../src/testing/index.js";
 import { actorKind } from "../../src/app.js";
@@ -169,4 +177,33 @@ it("starts a replayed machine and its children from the original", async () => {
   const machine = machineOf({ context: own, entry });
   await expect(replayCrash(machine, await crashOfChild(machine, []))).rejects.toThrow("no price");
   expect([own.items, literal.items]).toEqual([[], []]);
+});
+
+describe.each(KINDS)("a reducer in a %s machine", (kind) => {
+  /** Returns what the list holds after each of two actors has added its id. */
+  async function listsOf(first: { items: string[] } | (() => { items: string[] })): Promise<string[]> {
+    const seen: string[] = [];
+    const list = fromTransition((state, event) => {
+      if (event.type !== "add") return state;
+      state.items.push(event["sku"]);
+      seen.push(state.items.join());
+      return state;
+    }, first);
+    const machine = machineOf(
+      { invoke: { id: "list", src: "list" }, on: { add: { actions: forwardTo("list") } } },
+      { list },
+    );
+    await using running = await runAs(kind, machine, ["a", "b"]);
+    for (const id of ["a", "b"]) await running.send(id, { type: "add", sku: id });
+    return seen;
+  }
+
+  it("has its own copy of a literal state", async () => {
+    expect(await listsOf({ items: [] })).toEqual(["a", "b"]);
+  });
+
+  it.skipIf(kind === "durable")("shares what a function hands over", async () => {
+    const items: string[] = [];
+    expect(await listsOf(() => ({ items }))).toEqual(["a", "a,b"]);
+  });
 });

@@ -9,6 +9,7 @@ import {
   type Snapshot,
 } from "xstate";
 import { copyAssignedConstants } from "../../tree/statechart/assigned-constants.js";
+import { catchAsyncSlips } from "../../tree/statechart/async-slips.js";
 import { isMachine } from "../../tree/statechart/describe.js";
 import { stateById } from "./fit.js";
 import { isListedSource, type ListedActors, listedLogic, ownMisfitOf } from "./listed-actors.js";
@@ -33,6 +34,7 @@ export function restoreMachine(
   const isWrapped = !isMachine(logic);
   const restored = restoreWith(logic, isWrapped ? { ...stored, ...bare, context, historyValue: {} } : bare, scope);
   copyAssignedConstants(restored.machine);
+  catchAsyncSlips(restored.machine);
   const { src, id } = scope.self;
   if (status === "active" && (isWrapped || (typeof src === "string" && isListedSource(src)))) {
     const misfit = ownMisfitOf(restored.machine, stored);

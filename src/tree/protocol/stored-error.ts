@@ -24,6 +24,15 @@ interface Budget {
   left: number;
 }
 
+/** An error's message and stack, as they are stored. */
+interface Texts {
+  readonly message: string;
+  readonly stack: string | undefined;
+}
+
+/** The texts of each error with a long message, and what they were made from. */
+const longTexts = new WeakMap<object, { message: string; stack: unknown; stackMax: number; texts: Texts }>();
+
 /**
  * Returns the name, message, code and stack of a thrown value, with its `cause`, the parts of an `AggregateError`, and
  * `details`. The result is JSON of at most about 10,000 characters. Never throws.
@@ -113,14 +122,27 @@ function describe(thrown: unknown, budget: Budget, stackMax: number): StoredErro
   const isRecord = typeof thrown === "object" && thrown !== null && !isError(thrown);
   const source = isRecord ? dataOf(thrown) : detailsOf(thrown);
   const details = copyOf(source, budget, 0);
-  const message = textOf(thrown);
+  const texts = textsOf(thrown, textOf(thrown), stack, stackMax);
   return {
     ...(typeof name === "string" && { name: shortened(name, NAME_MAX) }),
-    message: shortened(redactedStart(message), TEXT_MAX),
+    message: texts.message,
     ...(code !== "" && { code: shortened(code, NAME_MAX) }),
-    ...(typeof stack === "string" && { stack: cutStack(stack, message, stackMax) }),
+    ...(texts.stack !== undefined && { stack: texts.stack }),
     ...(details !== undefined && { details }),
   };
+}
+
+/** A durable actor stores its errors again in each step, and the search for secrets in a long message is slow. */
+function textsOf(thrown: unknown, message: string, stack: unknown, stackMax: number): Texts {
+  const known = longTexts.get(thrown as object);
+  if (known?.message === message && known.stack === stack && known.stackMax === stackMax) return known.texts;
+  const texts = {
+    message: shortened(redactedStart(message), TEXT_MAX),
+    stack: typeof stack === "string" ? cutStack(stack, message, stackMax) : undefined,
+  };
+  if (message.length > TEXT_MAX && isError(thrown))
+    longTexts.set(thrown as object, { message, stack, stackMax, texts });
+  return texts;
 }
 
 /** A rejection's `reason` is stored in `details`. */

@@ -58,7 +58,9 @@ function wrap(logic: AnyActorLogic): AnyActorLogic {
   const { start } = fromPromise((args) => {
     const controller = new AbortController();
     controllers.set(args.self, controller);
-    guardSignal(controller.signal, (thrown) => reportListenerError(args.system, thrown));
+    // The signal outlives the promise, and must not keep its input alive.
+    const { system } = args;
+    guardSignal(controller.signal, (thrown) => reportListenerError(system, thrown));
     const result = Promise.resolve(create({ ...args, signal: controller.signal }));
     results.set(args.self, result);
     return result;

@@ -74,6 +74,7 @@ class ChildPruner implements PruningParent {
   noteEnd(child: AnyActorRef): void {
     endOrders.set(child, ++this.#endCount);
     this.#finishedCount++;
+    releaseInput(child);
   }
 
   prune(before: Children, after: AnyMachineSnapshot): AnyMachineSnapshot {
@@ -117,6 +118,12 @@ class ChildPruner implements PruningParent {
     const scheduled = this.#actor.system.getSnapshot()["_scheduledEvents"];
     return Object.values(scheduled).map(({ event }) => event);
   }
+}
+
+/** XState keeps the input in the actor's options, and reads it only at the start. */
+function releaseInput(child: AnyActorRef): void {
+  const options = propertyOf(child, "options");
+  if (propertyOf(options, "input") !== undefined) Reflect.set(options as object, "input", undefined);
 }
 
 /** Returns the child whose end the event reports. XState's events for a result and for an error have `actorId`. */

@@ -14,6 +14,8 @@ const SEARCHED_ITEMS_MAX = 100;
 
 /** The objects that have proved constant, so that a large table is searched only once. */
 const constants = new WeakSet<object>();
+/** The frozen objects that lead to something changeable, so that a long chain is searched only once. */
+const variables = new WeakSet<object>();
 
 /**
  * Copies plain objects, arrays, maps, sets, dates and binary data, at any depth. Instances of other classes, actors,
@@ -48,12 +50,15 @@ function isNoData(value: object): boolean {
 function isConstant(root: object): boolean {
   if (!Object.isFrozen(root)) return false;
   if (constants.has(root)) return true;
-  const reached = new Set<object>([root]);
-  for (const value of reached) {
-    if (!isRecordOrArray(value) || !Object.isFrozen(value)) return false;
+  const holders = new Map<object, object | undefined>([[root, undefined]]);
+  for (const value of holders.keys()) {
+    if (variables.has(value) || !isRecordOrArray(value) || !Object.isFrozen(value)) {
+      for (let holder = holders.get(value); holder !== undefined; holder = holders.get(holder)) variables.add(holder);
+      return false;
+    }
     for (const key of Reflect.ownKeys(value)) {
       const part: unknown = Object.getOwnPropertyDescriptor(value, key)?.value;
-      if (typeof part === "object" && part !== null) reached.add(part);
+      if (typeof part === "object" && part !== null && !holders.has(part)) holders.set(part, value);
     }
   }
   constants.add(root);

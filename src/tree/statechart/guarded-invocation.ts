@@ -2,8 +2,8 @@
  * Guards the logic of an _invocation_: a promise, callback or observable. Its code runs in timers and socket handlers,
  * where XState leaves an error to end the process, and XState does not stop an invocation that has failed.
  *
- * GIN1. An async callback or `receive` listener that rejects fails its actor, as one that throws does. So does an `emit`
- *       without an event.
+ * GIN1. An async callback, `receive` listener, observable factory or `subscribe` that rejects fails its actor, as one that
+ *       throws does. So does an `emit` without an event.
  * GIN2. An actor that fails is stopped too: its cleanup runs, or its signal aborts. What it sends from then on is dropped,
  *       because its parent may have started a successor.
  */
@@ -13,21 +13,32 @@ import {
   type AnyActorScope,
   type AnyEventObject,
   fromCallback,
+  fromEventObservable,
+  fromObservable,
   isMachineSnapshot,
+  type Observer,
   type Snapshot,
+  type Subscribable,
+  type Subscription,
 } from "xstate";
-import { callUser, type Complain, propertyOf } from "../../base/mishaps.js";
+import { type Complain, propertyOf } from "../../base/mishaps.js";
 import { abortPromise, withAbortReason } from "./abort.js";
 import { isMachine } from "./describe.js";
-import { reportListenerError } from "./guarded-listeners.js";
+import { reportListenerError, whenRejected } from "./guarded-listeners.js";
 import { STOP } from "./held-step.js";
 import { haveSameOutline } from "./logic-outline.js";
 import { rejectStandIn, untypedError } from "./untyped-events.js";
 
 type Callback = Parameters<typeof fromCallback<AnyEventObject>>[0];
+type Source = Subscribable<AnyEventObject>;
+type Observe = (args: ObservableArguments) => Source;
+
+interface ObservableArguments {
+  readonly self: AnyActorRef;
+}
 
 /** The event at which an invocation throws its `error`. */
-const FAIL = "xstate.error.invocation";
+export const FAIL = "xstate.error.invocation";
 
 const wrappers = new WeakMap<AnyActorLogic, AnyActorLogic>();
 const failedActors = new WeakSet<object>();
@@ -37,7 +48,9 @@ export function withInvocationGuards(logic: AnyActorLogic): AnyActorLogic {
   if (logic.start === undefined || isMachine(logic)) return logic;
   let wrapper = wrappers.get(logic);
   if (wrapper === undefined) {
-    wrapper = guard(isFromCallback(logic) ? withGuardedCallback(logic) : withAbortReason(logic));
+    wrapper = guard(
+      isFromCallback(logic) ? withGuardedCallback(logic) : (withGuardedObservable(logic) ?? withAbortReason(logic)),
+    );
     wrappers.set(logic, wrapper);
   }
   return wrapper;
@@ -120,11 +133,33 @@ function runCallback(callback: Callback, args: Parameters<Callback>[0]): ReturnT
     sendBack: (event) => void (failedActors.has(self) || sendBack(event)), // GIN2
     receive: (listener) => receive((event) => whenRejected(listener(event), failSelf)),
   });
-  whenRejected(cleanup, failSelf);
+  whenRejected(cleanup, failSelf); // GIN1
   if (typeof cleanup !== "function") return cleanup;
   return () => whenRejected(cleanup(), (error) => reportListenerError(self.system, error));
 }
 
-function whenRejected(result: unknown, complain: Complain): void {
-  if (typeof propertyOf(result, "then") === "function") callUser(() => result, undefined, complain); // GIN1
+// Observables
+
+/** Returns undefined for logic that XState has not made from an observable. */
+function withGuardedObservable(logic: AnyActorLogic): AnyActorLogic | undefined {
+  if (typeof logic.config !== "function" || !String(logic.start).includes("subscribe")) return undefined;
+  const create = (args: ObservableArguments): Source => guardedSource(logic.config as Observe, args);
+  const candidates = [fromObservable(create), fromEventObservable(create)];
+  const known = candidates.find(({ start }) => haveSameOutline(start, logic.start));
+  return known && (Object.setPrototypeOf({ start: known.start }, logic) as AnyActorLogic);
+}
+
+function guardedSource(observe: Observe, args: ObservableArguments): Source {
+  const { self } = args;
+  const failSelf: Complain = (error) => fail(self, error);
+  const source = observe(args);
+  whenRejected(source, failSelf); // GIN1
+  const subscribe = (observer: unknown): Subscription => {
+    const subscription = source.subscribe(observer as Observer<AnyEventObject>);
+    whenRejected(subscription, failSelf); // GIN1
+    return {
+      unsubscribe: () => whenRejected(subscription.unsubscribe(), (error) => reportListenerError(self.system, error)),
+    };
+  };
+  return { subscribe };
 }

@@ -5,7 +5,7 @@
  * All actors share the methods that replace theirs, because a replica may run tens of thousands.
  */
 import { type AnyActor, type InspectionEvent, type Observer, type Subscription, toObserver } from "xstate";
-import { callUser } from "../../base/mishaps.js";
+import { callUser, type Complain, propertyOf } from "../../base/mishaps.js";
 import { OWNER } from "./system-owner.js";
 
 /** What an actor's system must have under the key `OWNER`. */
@@ -30,6 +30,11 @@ type Inspect = (observer: Observer<InspectionEvent> | Listener<InspectionEvent>)
 /** Logs an error of the user's code that fails no actor. */
 export function reportListenerError(system: object, error: unknown): void {
   (Reflect.get(system, OWNER) as ListenerOwner).listenerFailed(error);
+}
+
+/** Handles the rejection of what the user's code has returned, if that is a promise. */
+export function whenRejected(result: unknown, complain: Complain): void {
+  if (typeof propertyOf(result, "then") === "function") callUser(() => result, undefined, complain);
 }
 
 /** Call it before the user's code can reach the actor. */

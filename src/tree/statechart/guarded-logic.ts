@@ -18,6 +18,7 @@ import { isPromiseLogic } from "./abort.js";
 import { isMachine } from "./describe.js";
 import { withInvocationGuards } from "./guarded-invocation.js";
 import { startAsWork } from "./promise-work.js";
+import { withCaughtRejections } from "./reducers.js";
 import { OWNER } from "./system-owner.js";
 
 export type AnySnapshot = Snapshot<unknown>;
@@ -34,7 +35,7 @@ const guardedLogics = new WeakMap<AnyActorLogic, AnyActorLogic>();
 /** Call it before the actor's first step. On a test's manual clock, the time stands still while a promise works. */
 export function guardLogicOf(actor: AnyActor, clock: Clock): void {
   const own = actor.logic as AnyActorLogic;
-  const guarded = guardedLogics.get(own) ?? guard(withInvocationGuards(own));
+  const guarded = guardedLogics.get(own) ?? guard(withInvocationGuards(withCaughtRejections(own)));
   guardedLogics.set(own, guarded);
   const holdsDate = isManual(clock) && isPromiseLogic(own);
   actor.logic = holdsDate ? overridden(guarded, { start: startAsWork(clock, actor, guarded) }) : guarded;

@@ -11,20 +11,24 @@ import {
 } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
 import { copyAssignedConstants } from "./assigned-constants.js";
+import { catchAsyncSlips } from "./async-slips.js";
 import { copyLiteral } from "./copy-literal.js";
 import { isMachine } from "./describe.js";
+import { withOwnState } from "./reducers.js";
 
 type Fields = Record<string, unknown>;
 
 /** Where a config whose `context` is a copy keeps the original. An entry action may spawn the same machine again. */
 const LITERAL = Symbol("literal context");
 
-/** Returns the logic's initial snapshot. A machine starts from a copy of its literal `context`. */
+/** Returns the logic's initial snapshot. A machine or reducer starts from a copy of its literal. */
 export function initialSnapshotOf(logic: AnyActorLogic, scope: AnyActorScope, input: unknown): unknown {
   // Logic that extends or spreads a machine has that machine's root, and its bound methods.
   const machine = propertyOf(propertyOf(logic, "root"), "machine");
-  if (isMachine(machine)) copyAssignedConstants(machine);
-  if (!isMachine(machine) || Object.isFrozen(machine)) return withOwnFields(logic.getInitialSnapshot(scope, input));
+  if (!isMachine(machine)) return withOwnFields(withOwnState(logic.getInitialSnapshot(scope, input), logic, scope));
+  copyAssignedConstants(machine);
+  catchAsyncSlips(machine);
+  if (Object.isFrozen(machine)) return withOwnFields(logic.getInitialSnapshot(scope, input));
   const literal = literalOf(machine);
   if (literal === undefined) return logic.getInitialSnapshot(scope, input);
   // XState takes no context as an argument.

@@ -10,7 +10,7 @@ import { propertyOf } from "../../base/mishaps.js";
 import { UNTYPED_EVENT } from "../protocol/machine-events.js";
 import { isMachine } from "./describe.js";
 
-type Relay = (source: AnyActorRef | undefined, target: AnyActorRef, event: AnyEventObject) => void;
+export type Relay = (source: AnyActorRef | undefined, target: AnyActorRef, event: AnyEventObject) => void;
 
 const RELAY = Symbol("XState's relay");
 

@@ -1,6 +1,6 @@
 import * as os from "node:os";
 import { runInNewContext } from "node:vm";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { createEmptyActor, createMachine, fromPromise } from "xstate";
 import { copyLiteral } from "../../../src/tree/statechart/copy-literal.js";
 
@@ -97,4 +97,13 @@ it("copies a value of any depth, also a sealed one", () => {
   while (literal.next !== undefined) [literal, copy] = [literal.next, copy.next as Link];
   expect(copy).toEqual({});
   expect(copy).not.toBe(literal);
+});
+
+it("searches a frozen chain that ends in a map only once", () => {
+  let chain: object = new Map();
+  for (let links = 0; links < 1_000; links++) chain = Object.freeze({ next: chain });
+  using isFrozen = vi.spyOn(Object, "isFrozen");
+
+  expect(copyLiteral(chain) === chain).toBe(false);
+  expect(isFrozen.mock.calls.length).toBeLessThan(10_000);
 });

@@ -163,6 +163,30 @@ describe("a watcher", () => {
     expect(seen).toEqual(upTo(25));
   });
 
+  test("sees a brief state in an outage that begins right after its first question", async () => {
+    const { world, add } = stage();
+    const machine = createMachine({
+      initial: "a",
+      states: { a: { after: { 15_000: "b" } }, b: { after: { 10: "c" } }, c: {} },
+    });
+    add("studio", { machine, children: [{ id: "panel" }] });
+    const panel = add("studio.panel");
+    await world.run(10_000);
+    const seen: unknown[] = [];
+    void machineAt(panel, "studio")
+      .until("b")
+      .then(
+        ({ value }) => seen.push(value),
+        () => {},
+      );
+    await world.run(1_000);
+    world.network.partition(["studio"], ["studio.panel"]);
+    await world.run(15_000);
+    world.network.heal();
+    await world.run(30_000);
+    expect(seen).toEqual(["b"]);
+  });
+
   test("gets the changes that it has missed while the node between them was stopped", async () => {
     const { world, add } = stage();
     const { machine, shoot } = camera();

@@ -5,16 +5,19 @@
  * end, sends it `poke` at the event `go`, and stops it at `leave`.
  */
 import {
+  and,
   type AnyActorLogic,
   type AnyStateMachine,
   assign,
   createMachine,
   emit,
+  enqueueActions,
   fromCallback,
   fromEventObservable,
   fromObservable,
   fromPromise,
   fromTransition,
+  not,
   type Observer,
   raise,
   sendParent,
@@ -140,11 +143,25 @@ const OBSERVABLES: Slip[] = [fromObservable, fromEventObservable].flatMap((from)
     child: () => from(() => source(() => {}, slip)),
     durable: "working, left",
   },
+  { name: `${from.name} rejects at its creation`, child: () => from(rejecting as never), insteadOfExit: "handled" },
+  {
+    name: `${from.name} rejects in subscribe`,
+    child: () => from(() => ({ subscribe: rejecting }) as never),
+    insteadOfExit: "handled",
+  },
+  {
+    name: `${from.name} rejects in unsubscribe`,
+    child: () => from(() => source(() => {}, rejecting)),
+    insteadOfExit: "working, left",
+  },
 ]);
 
 const TRANSITIONS: Slip[] = [
   { name: "throws for its first state", child: () => fromTransition((state) => state, slip) },
-  { name: "emits null", child: () => fromTransition((_, __, scope) => void scope.emit(null as never), undefined) },
+  {
+    name: "emits null",
+    child: () => fromTransition((state, _, scope) => (scope.emit(null as never), state), undefined),
+  },
 ];
 
 const MACHINES: Slip[] = [
@@ -172,6 +189,25 @@ const MACHINES: Slip[] = [
     },
   },
 ];
+
+/** XState awaits none of these functions. A durable actor cannot store the promise that some of them leave behind. */
+const UNAWAITED: Slip[] = [
+  { name: "assign", child: () => onPoke(assign(rejecting)) },
+  { name: "assign of a field", child: () => onPoke(assign({ user: rejecting })), durable: "failed" },
+  { name: "enqueueActions", child: () => onPoke(enqueueActions(rejecting)) },
+  { name: "guard", child: () => machine({ on: { poke: { guard: rejecting } } }) },
+  { name: "guard inside others", child: () => machine({ on: { poke: { guard: and([not(rejecting as never)]) } } }) },
+  {
+    name: "named guard",
+    child: () => machine({ on: { poke: { guard: "may" } } }).provide({ guards: { may: rejecting as never } }),
+  },
+  { name: "context", child: () => machine({ context: rejecting }) },
+  {
+    name: "input",
+    child: () => machine({ invoke: { src: machine({}), input: rejecting } }),
+  },
+  { name: "reducer", child: () => fromTransition<unknown, never, never>(rejecting, 0), durable: "failed" },
+].map((each) => ({ ...each, name: `${each.name} rejects`, insteadOfExit: "working, left" }));
 
 function throwing(what: string, thrown: () => unknown): Slip[] {
   const fail = (): never => {
@@ -240,6 +276,7 @@ export const SLIPS: readonly Slip[] = [
   ...OBSERVABLES,
   ...named("a transition", TRANSITIONS),
   ...named("a machine", MACHINES),
+  ...named("an async", UNAWAITED),
   ...Object.entries(THROWN).flatMap(([what, thrown]) => throwing(what, thrown)),
   ...Object.entries(NONSENSE).flatMap(([what, value]) => sending(what, value)),
 ];
