@@ -1,7 +1,4 @@
 /** Every kind of machine forgets its finished children by the same rule. */
-import { setImmediate as nextIteration } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
 import {
   type AnyActorRef,
@@ -17,6 +14,8 @@ import {
 } from "xstate";
 import { REMOVAL_BATCH } from "../../src/tree/statechart/child-pruner.js";
 import { FINISHED_CHILDREN_KEPT as KEPT } from "../../src/tree/statechart/finished-children.js";
+import { census } from "../support/census.js";
+import { PATIENTLY } from "../support/patience.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
 import { KINDS, machineOf, runAs } from "./three-kinds.js";
 
@@ -115,17 +114,15 @@ describe.each(["supervised", "live"] as const)("a %s machine", (kind) => {
   });
 
   it("releases the input of a finished child", async () => {
-    const inputs: WeakRef<object>[] = [];
-    const upload = fromPromise<void, object>(async ({ input }) => void inputs.push(new WeakRef(input)));
+    const inputs = census();
+    let count = 0;
+    const upload = fromPromise<void, object>(async ({ input }) => void (inputs.note(input), count++));
     const spawn = spawnChild("upload", { id: "upload", input: () => ({ file: "large" }) });
     await using running = await runAs(kind, machineOf({ on: { spawn: { actions: spawn } } }, { upload }), ["a"]);
     for (const type of ["spawn", "look"]) await running.send("a", { type });
-    await nextIteration();
 
-    setFlagsFromString("--expose-gc");
-    (runInNewContext("gc") as () => void)();
-
-    expect(inputs.map((input) => input.deref())).toEqual([undefined]);
+    expect(count).toBe(1);
+    await expect.poll(inputs.alive, PATIENTLY).toBe(0);
   });
 
   it("still fails at an event for a misspelled child", async () => {

@@ -185,7 +185,7 @@ describe.each(KINDS)("a reducer in a %s machine", (kind) => {
     const seen: string[] = [];
     const list = fromTransition((state, event) => {
       if (event.type !== "add") return state;
-      state.items.push(event["sku"]);
+      state.items.push(Reflect.get(event, "sku"));
       seen.push(state.items.join());
       return state;
     }, first);

@@ -1,4 +1,4 @@
-/** Counts which values are still alive. */
+/** Counts which values are still alive. V8's compiler can hold a few for a moment, so wait for an exact count. */
 import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

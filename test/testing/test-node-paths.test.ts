@@ -35,7 +35,10 @@ it("folds the ordinary arrivals of a long path, and replays that text", async ()
   const machine = createMachine({
     context: { n: 0 },
     initial: "idle",
-    states: { idle: { on: { go: "playing" } }, playing: { entry: ping, on: { back: { actions: [count, ping] } } } },
+    states: {
+      idle: { on: { go: "playing" } },
+      playing: { entry: ping as never, on: { back: { actions: [count, ping] as never } } },
+    },
   });
   const wall = createMachine({ on: { ping: { actions: sendParent({ type: "back" }) } } });
   const create = tree({ machine, children: [{ id: "wall", machine: wall }] });

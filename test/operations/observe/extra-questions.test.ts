@@ -31,7 +31,7 @@ test("a machine is read without its crash report if there is time for only one r
   expect([hurried.status, "crash" in hurried, "crash" in patient]).toEqual(["active", false, true]);
 });
 
-test("the step that has paused an actor is computed again only on request, and only once", async () => {
+test("the step that has paused an actor is computed again only on request, once for the report and once for its proof", async () => {
   let steps = 0;
   const price = (): never => {
     steps++;
@@ -47,5 +47,5 @@ test("the step that has paused an actor is computed again only on request, and o
     await cluster.settle(new Observer(cluster.root).read("actor", { kind: "order", id: "o1", withCrash }));
     return steps;
   };
-  expect([await stepsAfter(false), await stepsAfter(true), await stepsAfter(true)]).toEqual([1, 2, 2]);
+  expect([await stepsAfter(false), await stepsAfter(true), await stepsAfter(true)]).toEqual([1, 3, 3]);
 });

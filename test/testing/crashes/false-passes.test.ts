@@ -237,7 +237,7 @@ const UNTOLD: Record<string, Row> = {
     config: (ok) => inAction({}, () => bug(ok, process.env["TILL_MODE"])),
     options: ACTIONS,
   },
-  "the node's children": { config: (ok) => inAssign({}, ({ system }) => bug(ok, nodeOf(system).children)) },
+  "the node's status": { config: (ok) => inAssign({}, ({ system }) => bug(ok, nodeOf(system).status)) },
   "a long list that an action shortens": {
     config: (ok) =>
       inAction({ queue: Array.from({ length: 3_000 }, (_, n) => n) }, ({ context }) =>
@@ -312,7 +312,7 @@ describe.each([
 });
 
 it("takes a stand-in for an environment variable, and never records its value", async () => {
-  const row = UNTOLD["an environment variable"];
+  const row = UNTOLD["an environment variable"] as Row;
   const report = await reportOf(crashOfChild, row);
   expect(JSON.stringify(report)).not.toContain("strict");
   await expect(replayCrash(machineOf(row.config(true)), report)).rejects.toThrow("lacks env.TILL_MODE");
@@ -329,7 +329,7 @@ it("repeats a crash that a missing environment variable has caused, although the
 });
 
 it("needs the actions of a step in which one has changed what an assign reads", async () => {
-  const row = REPEATED["a change of an action that a later assign reads"];
+  const row = REPEATED["a change of an action that a later assign reads"] as Row;
   await expect(replayCrash(machineOf(row.config(false)), await reportOf(crashOfChild, row))).rejects.toThrow(
     "runActions",
   );

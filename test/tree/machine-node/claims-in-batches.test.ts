@@ -7,7 +7,7 @@ const SENDER = "device/0b6f6c1e-5a53-4c0e-9d0a-3f1c2b7e8a41";
 
 function eventsInBatch(actor: string | undefined, roomBytes: number): number {
   const queue = new EventQueue("hq", true);
-  const queued = { event: { type: "n" }, bytes: 512, untilMs: 0, isForParent: false, restarts: 0 };
+  const queued = { event: { type: "n" }, type: "n", bytes: 512, untilMs: 0, isForParent: false, restarts: 0 };
   for (let n = 0; n < 300; n++) queue.add({ ...queued, addressee: undefined, actor });
   return queue.peekBatch(roomBytes).length;
 }

@@ -34,7 +34,7 @@ it("delivers all of a burst to a target that answers", async () => {
 
 it("keeps at most 131,072 events for a target that answers", () => {
   const queue = new EventQueue("hq", true);
-  const queued = { event: { type: "n" }, bytes: 1, untilMs: 0, isForParent: false, restarts: 0 };
+  const queued = { event: { type: "n" }, type: "n", bytes: 1, untilMs: 0, isForParent: false, restarts: 0 };
   for (let n = 0; n < 140_000; n++) queue.add({ ...queued, addressee: undefined, actor: undefined });
   expect(queue.size).toBe(131_072);
 });

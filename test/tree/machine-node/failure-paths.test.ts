@@ -3,12 +3,11 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import { type AnyEventObject, createMachine, forwardTo, fromCallback, fromPromise, raise } from "xstate";
 import { actorKind, actors, memoryActors } from "../../../src/actors.js";
 import { liveActors } from "../../../src/actors/live/live.js";
-import * as checks from "../../../src/actors/shard/checks.js";
-import * as supervision from "../../../src/actors/shard/steps/supervision.js";
-import * as views from "../../../src/actors/shard/views.js";
+import { LiveActor } from "../../../src/actors/live/live-actor.js";
+import { Stepper } from "../../../src/actors/shard/steps/stepper.js";
+import { Call } from "../../../src/actors/shard/steps/steps.js";
 import { liveKind } from "../../../src/app.js";
 import { machineAt } from "../../../src/index.js";
-import * as crashText from "../../../src/tree/crash/crash-text.js";
 import { MachineHistory } from "../../../src/tree/node/machine/views/history.js";
 import { tree } from "../../actors/sending/kit.js";
 import { collectUncaught } from "../../support/uncaught.js";
@@ -94,7 +93,11 @@ describe("a fault in the handling of a step", () => {
   it.each([
     ["recording a step", "ping", () => vi.spyOn(MachineHistory.prototype, "add").mockImplementationOnce(ownFault)],
     ["recording a crash", "crash", () => vi.spyOn(MachineHistory.prototype, "add").mockImplementationOnce(ownFault)],
-    ["logging a crash", "crash", () => vi.spyOn(crashText, "crashLine").mockImplementationOnce(ownFault)],
+    [
+      "logging a crash",
+      "crash",
+      () => vi.spyOn(MachineHistory.prototype, "recordCrash").mockImplementationOnce(ownFault),
+    ],
   ])("restarts a supervised machine whose %s throws", async (_, type, plant) => {
     const entry = vi.fn();
     const { add, world, settled } = stage();
@@ -113,8 +116,9 @@ describe("a fault in the handling of a step", () => {
 
   it("ends a live actor whose crash cannot be logged", async () => {
     const { host, cluster } = await tree();
-    const till = await cluster.settle(liveActors(host).of(liveKind("till", machine)).start("a"));
-    vi.spyOn(crashText, "crashLine").mockImplementationOnce(ownFault);
+    const plant = (): void => void vi.spyOn(LiveActor.prototype, "kind", "get").mockImplementationOnce(ownFault);
+    const kind = liveKind("till", createMachine({ on: { crash: { actions: [plant, slip] } } }));
+    const till = await cluster.settle(liveActors(host).of(kind).start("a"));
 
     await expect(cluster.settle(till.send({ type: "crash" }))).rejects.toThrow("it slipped");
     expect(await cluster.settle(till.ended)).toBe("failed");
@@ -122,13 +126,19 @@ describe("a fault in the handling of a step", () => {
 });
 
 describe("in a shard", () => {
+  /** The failure that follows cannot be added to the actor's steps. */
+  function slipTwice(): never {
+    vi.spyOn(Stepper.prototype, "add").mockImplementationOnce(ownFault);
+    return slip();
+  }
+
   async function shard() {
     const upload = vi.fn(() => new Promise(() => {}));
     const states = {
       idle: { on: { upload: "uploading", wait: "waiting", call: "calling" } },
       uploading: { invoke: { src: fromPromise(upload) } },
-      waiting: { after: { 10: { actions: raise(slip) } } },
-      calling: { invoke: { src: fromPromise(async () => slip()) } },
+      waiting: { after: { 10: { actions: raise(slipTwice) } } },
+      calling: { invoke: { src: fromPromise(async () => slipTwice()) } },
     };
     const later = { actions: raise(({ event }: { event: AnyEventObject }) => event["next"], { delay: 10 }) };
     const on = { later, crash: { actions: raise(slip) } };
@@ -162,7 +172,6 @@ describe("in a shard", () => {
     "an actor is paused if the failure after %s cannot be counted, and can be deleted",
     async (type) => {
       const { jobs, send, settle, expectOthersUndisturbed } = await shard();
-      vi.spyOn(supervision, "afterFailure").mockImplementationOnce(ownFault);
       await send("odd", { type });
       await expectOthersUndisturbed();
 
@@ -171,17 +180,17 @@ describe("in a shard", () => {
     },
   );
 
-  it("a caller is answered if its step's error cannot be made", async () => {
+  it("a caller is answered if the handling of its step throws", async () => {
     const { send, expectOthersUndisturbed } = await shard();
-    vi.spyOn(checks, "failureError").mockImplementationOnce(ownFault);
+    vi.spyOn(Stepper.prototype, "attempt").mockImplementationOnce(ownFault);
     await expect(send("odd", { type: "crash" })).rejects.toThrow("a fault of the library");
     expect(await send("odd", { type: "nothing" })).toMatchObject({ value: "idle" });
     await expectOthersUndisturbed();
   });
 
-  it("a caller is answered if its view cannot be made", async () => {
+  it("a caller is answered if its answer cannot be given", async () => {
     const { send, expectOthersUndisturbed } = await shard();
-    vi.spyOn(views, "viewOf").mockImplementationOnce(ownFault);
+    vi.spyOn(Call.prototype, "resolve").mockImplementationOnce(ownFault);
     const surfaced = await collectUncaught(() =>
       expect(send("odd", { type: "nothing" })).rejects.toThrow("a fault of the library"),
     );

@@ -4,6 +4,7 @@ import { type AnyActorRef, assign, createMachine, sendTo } from "xstate";
 import { createNode, machineAt } from "../../../src/index.js";
 import { MACHINE_DETAIL, type MachineDetail } from "../../../src/tree/node/machine/views/operations.js";
 import { census } from "../../support/census.js";
+import { PATIENTLY } from "../../support/patience.js";
 import { stage } from "./stage.js";
 
 const MB = 1_000_000;
@@ -60,7 +61,7 @@ describe("without a reader", () => {
   test("only the latest context and event stay alive", async () => {
     const { shoot, frames } = await studio();
     shoot(50, 1_000);
-    expect(await frames.alive()).toBe(1);
+    await expect.poll(frames.alive, PATIENTLY).toBe(1);
   });
 
   test.each([10_000, MB])("the first contexts of %i bytes are released, although no step follows", async (bytes) => {
@@ -71,7 +72,7 @@ describe("without a reader", () => {
     shoot(50, bytes);
     expect((await frames.alive()) * bytes).toBeLessThan(2 * MB);
     await world.run(6_000);
-    expect(await frames.alive()).toBe(1);
+    await expect.poll(frames.alive, PATIENTLY).toBe(1);
   });
 
   test("no view is made after a get, an until and a watch have ended", async () => {
@@ -103,7 +104,7 @@ describe("a watcher", () => {
     await world.run(1_000);
     world.host("studio.panel").pause(3_000);
     shoot(500, 10_000);
-    expect(await frames.alive()).toBe(1);
+    await expect.poll(frames.alive, PATIENTLY).toBe(1);
     await world.run(10_000);
     expect(seen).toEqual(upTo(500));
   });
@@ -225,7 +226,7 @@ describe("with revealPayloads", () => {
   test("old contexts and events stay within 8 MiB, and a report has the steps that are left", async () => {
     const { world, shoot, send, frames, detail } = await studio({ revealPayloads: true });
     shoot(50, MB);
-    expect(await frames.alive()).toBe(9);
+    await expect.poll(frames.alive, PATIENTLY).toBe(9);
     send("bug");
     await world.run(5_000);
     const { report = "" } = await detail({ withCrash: true, withReport: true });
@@ -254,7 +255,7 @@ describe("with revealPayloads", () => {
     await world.run(10_000);
     await settled(node.call("studio", MACHINE_DETAIL, { boot: "", after: 0, inner: true }));
     shoot(50, MB);
-    expect(await frames.alive()).toBeLessThanOrEqual(9);
+    await expect.poll(frames.alive, PATIENTLY).toBeLessThanOrEqual(9);
   });
 });
 

@@ -4,7 +4,7 @@ import { assign, createMachine } from "xstate";
 import { z } from "zod";
 import { operation, startApp, task } from "../../../src/app.js";
 import { createNode, machineAt, memoryTransport } from "../../../src/index.js";
-import { isReportedAs } from "../../../src/tree/crash/make-report.js";
+import { isReportedAs } from "../../../src/tree/crash/reported-error.js";
 import { describeIssues } from "../../../src/tree/node/options/schema-issues.js";
 
 const record = { status: 402, iban: "XX00" };

@@ -1,17 +1,20 @@
 /** A durable actor stores the same errors in each of its steps. */
 import { expect, it, vi } from "vitest";
-import { redactedStart } from "../../../src/base/secrets.js";
 import { toStoredError } from "../../../src/tree/protocol/stored-error.js";
 
-vi.mock(import("../../../src/base/secrets.js"), { spy: true });
+/** Counts the searches of a regular expression in a long text. */
+function searchesIn(store: () => unknown): number {
+  using exec = vi.spyOn(RegExp.prototype, "exec");
+  store();
+  return exec.mock.calls.filter(([text]) => text.length > 500).length;
+}
 
 it("searches a long message for secrets only once, until it changes", () => {
   const error = new Error("a".repeat(20_000));
-  const first = toStoredError(error);
-  vi.mocked(redactedStart).mockClear();
+  const store = () => toStoredError(error);
 
-  expect(toStoredError(error)).toEqual(first);
-  expect(redactedStart).not.toHaveBeenCalled();
+  expect(searchesIn(store)).toBeGreaterThan(0);
+  expect(searchesIn(store)).toBe(0);
   error.message = "b".repeat(20_000);
-  expect(toStoredError(error).message).toMatch(/^b/);
+  expect(store().message).toMatch(/^b/);
 });

@@ -113,7 +113,7 @@ export class Stepper {
     try {
       this.#advance(offered);
     } catch (thrown) {
-      this.#giveUp("timer", thrown);
+      this.#giveUp("timer", thrown); // SP4
     }
   }
 

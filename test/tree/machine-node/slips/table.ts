@@ -206,7 +206,7 @@ const UNAWAITED: Slip[] = [
     name: "input",
     child: () => machine({ invoke: { src: machine({}), input: rejecting } }),
   },
-  { name: "reducer", child: () => fromTransition<unknown, never, never>(rejecting, 0), durable: "failed" },
+  { name: "reducer", child: () => fromTransition(rejecting as never, 0), durable: "failed" },
 ].map((each) => ({ ...each, name: `${each.name} rejects`, insteadOfExit: "working, left" }));
 
 function throwing(what: string, thrown: () => unknown): Slip[] {
