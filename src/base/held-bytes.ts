@@ -15,7 +15,7 @@ const OBJECT_BYTES = 48;
 /** Of an entry in a map or a set, or a field of an object. */
 const ENTRY_BYTES = 32;
 const BUFFER_BYTES = 192;
-const DEPTH_MAX = 100;
+const ESTIMATE_DEPTH_MAX = 100;
 /** How deep the fields of a class instance are followed. A client or an actor leads to everything in the process. */
 const INSTANCE_DEPTH_MAX = 3;
 
@@ -30,7 +30,7 @@ interface HeldOptions {
 export function heldBytes(value: unknown, { beside, bytesMax = Infinity }: HeldOptions = {}): number {
   const count = new ByteCount(bytesMax);
   try {
-    count.add(value, beside, DEPTH_MAX);
+    count.add(value, beside, ESTIMATE_DEPTH_MAX);
     return count.bytes;
   } catch {
     // A subclass of a collection may throw.
@@ -53,7 +53,8 @@ class ByteCount {
     if (typeof value === "string") this.bytes += PRIMITIVE_BYTES + value.length;
     else if (value === beside || value === null) return;
     else if (typeof value !== "object") this.bytes += PRIMITIVE_BYTES;
-    else if (!this.#isOver && (levels === DEPTH_MAX || this.#isNew(value))) this.#addObject(value, beside, levels);
+    else if (!this.#isOver && (levels === ESTIMATE_DEPTH_MAX || this.#isNew(value)))
+      this.#addObject(value, beside, levels);
   }
 
   get #isOver(): boolean {

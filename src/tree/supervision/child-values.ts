@@ -25,7 +25,7 @@ export const TO_PROCESS: Channel = {
 };
 
 /** The receiver's stack must be able to read the value, and nobody could tell why it failed to. */
-const DEPTH_MAX = 1_000;
+const CHILD_DEPTH_MAX = 1_000;
 const NAME_LENGTH_MAX = 200;
 
 type Part = readonly [step: string, value: unknown];
@@ -43,7 +43,7 @@ export function copyForChild(option: string, value: unknown, channel: Channel): 
   const check = (part: unknown, field: string, depth: number): void => {
     if (typeof part === "function" || typeof part === "symbol") throw reject(field, `is a ${typeof part}`);
     if (typeof part !== "object" || part === null || seen.has(part)) return;
-    if (depth > DEPTH_MAX) throw reject(option, `is nested deeper than ${DEPTH_MAX} levels`);
+    if (depth > CHILD_DEPTH_MAX) throw reject(option, `is nested deeper than ${CHILD_DEPTH_MAX} levels`);
     if (types.isProxy(part)) throw reject(field, "is a Proxy");
     seen.add(part);
     const parts = partsOf(part);

@@ -20,7 +20,7 @@ const CHANGE_BYTES = 512;
 /** How long a watcher may take between an answer and its next question before it is late, in milliseconds. */
 const GAP_MS = 5_000;
 /** How long changes wait for a late watcher, in milliseconds. */
-const LATE_MS = 60_000;
+const RETURN_MAX_MS = 60_000;
 /** The search for late watchers reads all cursors, so it pauses for this long, in milliseconds. */
 const SWEEP_MS = 1_000;
 
@@ -92,7 +92,7 @@ export class Backlog {
 
   /** Keeps the next change that passes the test. Callers that wait for the same states pass the same `key`. */
   expectState(key: string, isReached: ChangeTest, waitMs: number): void {
-    const untilMs = Math.max(this.#core.now() + waitMs + LATE_MS, this.#awaited.get(key)?.untilMs ?? 0);
+    const untilMs = Math.max(this.#core.now() + waitMs + RETURN_MAX_MS, this.#awaited.get(key)?.untilMs ?? 0);
     this.#awaited.set(key, { isReached, untilMs });
   }
 
@@ -120,7 +120,7 @@ export class Backlog {
     const { size } = this.#awaited;
     for (const [key, { isReached }] of this.#awaited) if (isReached(change)) this.#awaited.delete(key);
     if (this.#awaited.size === size) return false;
-    this.#reachedUntilMs = this.#core.now() + LATE_MS;
+    this.#reachedUntilMs = this.#core.now() + RETURN_MAX_MS;
     return true;
   }
 
@@ -165,7 +165,7 @@ export class Backlog {
     for (const [watcher, { untilMs }] of this.#cursors) {
       if (untilMs > nowMs) continue;
       this.#removeCursor(watcher);
-      this.#lateUntilMs = Math.max(this.#lateUntilMs, untilMs + LATE_MS);
+      this.#lateUntilMs = Math.max(this.#lateUntilMs, untilMs + RETURN_MAX_MS);
     }
   }
 
