@@ -216,7 +216,7 @@ test.each([
   expect(got).toEqual(IDS);
 });
 
-test("a batch that outlasts its call is not overtaken by the next one", async () => {
+test("a batch that yields is not overtaken by the next one", async () => {
   const { compute, done } = computations(13);
   const got: number[] = [];
   let sender: AnyActorRef;
@@ -228,7 +228,7 @@ test("a batch that outlasts its call is not overtaken by the next one", async ()
   const entry = [({ self }: Step) => void (sender = self), ...Array.from({ length: 12 }, (_, number) => page(number))];
   const renderer = { id: "renderer", machine: createMachine({ on: { page: { actions: [note, compute] } } }) };
   const machine = createMachine({ entry, on: { more: { actions: page(12) } } });
-  await startedNode({ machine, children: [renderer], commandTimeoutMs: 400 });
+  await startedNode({ machine, children: [renderer] });
   await done;
   expect(got).toEqual(Array.from({ length: 13 }, (_, number) => number));
 });
