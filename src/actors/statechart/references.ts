@@ -124,7 +124,7 @@ function counterpart(root: Member, { tree, ref, path, handle, endOrder }: Member
 }
 
 /** Replaces each reference for which `replace` returns another one. Only what contains such a reference is copied. */
-export function mapReferences<Value>(value: Value, replace: (member: Member) => AnyActorRef | undefined): Value {
+function mapReferences<Value>(value: Value, replace: (member: Member) => AnyActorRef | undefined): Value {
   return copyWith(value, (part, mapPart) => {
     if (Array.isArray(part) || isPlainPrototype(Object.getPrototypeOf(part))) return mapFields(part, mapPart);
     const member = members.get(part) ?? aliases.get(part);

@@ -2,7 +2,7 @@
 import { heldBytes } from "../../base/held-bytes.js";
 import { LinkedMap } from "../../base/linked-map.js";
 
-export const PAYLOAD_BYTES_MAX = 8_388_608;
+const PAYLOAD_BYTES_MAX = 8_388_608;
 
 /** Counts what each step holds, and has the oldest steps release their values when the sum is too high. */
 export class PayloadBudget<Step> {
