@@ -3,7 +3,8 @@
  * test takes the same random steps in the model and on real nodes. `MODEL_SEEDS=300` tries more trees.
  */
 import { describe, expect, it, vi } from "vitest";
-import type { Node } from "../../src/index.js";
+import { createMachine, sendTo } from "xstate";
+import { createNode, type Node, sendToNode } from "../../src/index.js";
 import { type Here, testNode } from "../../src/testing/index.js";
 import { Explorer } from "../../src/testing/machine-nodes/explorer.js";
 import type { MachineRun } from "../../src/testing/machine-nodes/machine-run.js";
@@ -63,29 +64,25 @@ function stepOrNull(model: Model, state: ModelState, move: Move): ModelState | n
 
 /**
  * Whether the step meets a simplification that `model/tree.ts` names. A real end takes time, which stands still in an
- * unsettled tree. Events for an ended node are tried again. A node drops the event for an id that one step has listed and
- * unlisted. The delays of two restarts decide their order.
+ * unsettled tree. Events for an ended node are tried again. The delays of two restarts decide their order.
  */
-function isSimplified(before: ModelState, id: string, after: ModelState, { races, machines }: MachineRun): boolean {
+function isSimplified(before: ModelState, id: string, after: ModelState, { races }: MachineRun): boolean {
   const nodes = Object.entries(before.members).filter(([, { plan }]) => plan.actor === undefined);
   const crashed = nodes.filter(([, { snapshot }]) => snapshot === null);
   if (id === RESTART) return crashed.length > 1;
-  // Each start and each end gives a member a new list of observers.
-  const hasEnd =
-    !id.includes("crashes") && nodes.some(([path, { observers }]) => after.members[path]?.observers !== observers);
+  // Each start and each end gives a member a new list of observers. A crash also ends a child that is no longer listed.
+  const hasEnd = id.includes("crashes")
+    ? nodes.some(([path, { isUnlisted }]) => isUnlisted === true && !(path in after.members))
+    : nodes.some(([path, { observers }]) => after.members[path]?.observers !== observers);
   const isListedLate = (to: string) =>
     !(to in before.members) &&
     after.members[to]?.plan.actor === undefined &&
     to in after.members &&
     before.calls.some((call) => call.to === to);
-  const hasListed = machines.own.machine.record.passed.some((states) => !states.includes("s0"));
-  const isListedBriefly = (to: string) => !(to in before.members) && !(to in after.members) && hasListed;
   const isSettled = after.calls.length === 0 && before.downSinceMs === null && races.isSettled;
   return (
     (hasEnd && !isSettled) ||
-    after.calls.some(
-      ({ to }) => after.members[to]?.snapshot?.status === "done" || isListedLate(to) || isListedBriefly(to),
-    )
+    after.calls.some(({ to }) => after.members[to]?.snapshot?.status === "done" || isListedLate(to))
   );
 }
 
@@ -165,6 +162,25 @@ describe("XState's actor and system", () => {
     });
     expect(String(failure?.error)).toContain("Actor with system ID 'one' already exists");
   });
+});
+
+it("has a gap for an event to a child that one step lists and unlists", async () => {
+  const entry = [sendToNode("job", { type: "run" }), sendTo(({ self }) => self, { type: "cancel" })];
+  const states = { idle: { on: { open: "listing" } }, listing: { entry, on: { cancel: "idle" } } };
+  const options = {
+    path: "top",
+    machine: createMachine({ initial: "idle", states } as never),
+    machineOptions: { children: ({ value }: { value: string }) => (value === "idle" ? [] : [{ id: "job" }]) },
+    supervision: { template: { machine: createMachine({ on: { run: {} } }) } },
+  };
+  const settings = resolveSettings({ subtree: true, races: true, outside: {}, events: [{ type: "open" }] } as never);
+  const explorer = new Explorer((here: Here) => createNode({ ...options, ...here } as never), settings);
+  const failure = await explorer.probe(async (run) => {
+    const model = new Model(run, settings);
+    const { state } = model.take(model.origin, model.movesFrom(model.origin)[0] as Move);
+    model.take(state, model.movesFrom(state).find(({ id }) => id().includes("open")) as Move);
+  });
+  expect(String(failure?.error)).toContain("top.job is sent an event in a step that lists and unlists it");
 });
 
 it.for([

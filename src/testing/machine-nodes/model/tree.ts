@@ -234,6 +234,7 @@ export class ModelTree implements ScopePort {
     const scope = this.#scopeOf(path);
     scope.deferred.length = 0;
     const before = draft.at(path);
+    const callsBefore = draft.state.calls;
     const snapshot = compute(scope) as AnyMachineSnapshot;
     if (snapshot.status === "error") throw snapshot.error;
     if (snapshot.status === "stopped") throw new ModelGap(`${path} stops itself`);
@@ -242,9 +243,26 @@ export class ModelTree implements ScopePort {
     const isChange = snapshot !== before.snapshot;
     if (isChange) draft.change(path, { snapshot });
     for (const deferred of scope.deferred) deferred();
-    if (!isChange) return;
-    if (snapshot.status === "active") this.#project(path, before);
-    else this.#finish(path, before, snapshot);
+    if (isChange && snapshot.status === "active") this.#project(path, before);
+    else if (isChange) this.#finish(path, before, snapshot);
+    if (before.plan.machineOptions?.children) this.#expectAddressees(path, callsBefore);
+  }
+
+  /** A node drops the events for a newly listed child if the machine unlists it again before it has started (MOB8). */
+  #expectAddressees(path: string, callsBefore: readonly Call[]): void {
+    const { draft } = this;
+    const { members, calls } = draft.state;
+    const absent = calls.filter((call) => call.from === path && !(call.to in members) && !callsBefore.includes(call));
+    if (absent.length === 0) return;
+    const { plan, snapshot } = draft.at(path);
+    for (const { id } of plan.machineOptions?.children?.(snapshot as never) ?? []) {
+      const child = `${path}.${id}`;
+      if (child in members || absent.every(({ to }) => pathBelow(child, to) === null)) continue;
+      draft.jobs.push(() => {
+        if (isRunning(draft.state, path) && !(child in draft.state.members))
+          throw new ModelGap(`${child} is sent an event in a step that lists and unlists it`);
+      });
+    }
   }
 
   /** Follows the options `children` and `reported` of a machine that has changed. A batch of events makes one report. */
