@@ -15,6 +15,7 @@ import type { Surroundings } from "../../tree/crash/replay/surroundings.js";
 import { isReportedAs, messageOf } from "../../tree/crash/reported-error.js";
 import { describeMachine, hasTransitionFor } from "../../tree/statechart/describe.js";
 import { OriginalData } from "../../tree/statechart/original-data.js";
+import { withProcessSources } from "./process-sources.js";
 
 /** `unhandled` is the error of an invoked or spawned actor that still reaches the machine, and that it does not take. */
 export type Verdict =
@@ -37,6 +38,8 @@ export class JudgedReplay implements Surroundings {
   readonly #proof: Proof | undefined;
   #drawCount = 0;
   #hasDrawnUnknown = false;
+  /** The first source that the steps have read and that differs between runs, such as `performance.now()`. */
+  #varyingSource: string | undefined;
   /** Whether a step before the crashing one has changed the context in place. */
   #hasChangedInPlace = false;
 
@@ -71,7 +74,15 @@ export class JudgedReplay implements Surroundings {
   random(draw: () => number): number {
     const recorded = this.#proof?.randomNumbers?.[this.#drawCount++];
     this.#hasDrawnUnknown ||= recorded === undefined;
+    this.#varyingSource ??= "Math.random()";
     return recorded ?? draw();
+  }
+
+  compute<Result>(step: () => Result): Result {
+    const onRead = (source: string): void => {
+      this.#varyingSource ??= source;
+    };
+    return withProcessSources(this.#proof?.clocks, onRead, step);
   }
 
   /** A test gives a stand-in by setting the variable in `report.env`. */
@@ -134,7 +145,10 @@ export class JudgedReplay implements Surroundings {
   #unprovedReading(): string | null {
     if (this.#proof === undefined) return null;
     const isRepeated = this.#proof.outcome === "repeated";
-    if (this.#hasDrawnUnknown && !isRepeated) return "the report lacks what Math.random() has returned in the step";
+    if (!isRepeated && this.#varyingSource !== undefined)
+      return `the report lacks what ${this.#varyingSource} has returned in the step`;
+    if (this.#options.runsActions && this.#hasDrawnUnknown && this.#proof.randomNumbers !== undefined)
+      return "an action may have drawn the random numbers with which the step crashes; replay it without runActions";
     if (!this.#hasChangedInPlace || (isRepeated && !this.#options.runsActions)) return null;
     return "the earlier steps change the context in place, so the report lacks it as it was at the oldest event";
   }

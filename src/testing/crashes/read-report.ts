@@ -25,6 +25,7 @@ const isProof = recordOf({
   outcome: oneOf("repeated", "untried", "missed"),
   randomNumbers: optional(listOf((value) => typeof value === "number")),
   env: optional(isRecord),
+  clocks: optional(recordOf({ performanceMs: Number.isFinite, uptimeMs: Number.isFinite, hrtimeMs: Number.isFinite })),
 });
 const isEarlier = recordOf({
   states: isStrings,

@@ -81,8 +81,17 @@ export interface Proof {
   readonly needsActions?: true;
   /** The results of `Math.random()` with which the crash has repeated. */
   readonly randomNumbers?: readonly number[];
-  /** The environment variables that the step has read, each as a marker that says whether it was set. */
+  /** The value of `NODE_ENV`, and for each other variable that the step has read, a marker that says whether it was set. */
   readonly env?: Readonly<Record<string, unknown>>;
+  /** The times at which the crash has repeated. */
+  readonly clocks?: ProcessClocks;
+}
+
+/** What `performance.now()`, `process.uptime()` and `process.hrtime()` return. Each process has other origins. */
+export interface ProcessClocks {
+  readonly performanceMs: number;
+  readonly uptimeMs: number;
+  readonly hrtimeMs: number;
 }
 
 /** The most characters of a report's JSON. */

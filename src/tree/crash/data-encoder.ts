@@ -155,6 +155,7 @@ export class DataEncoder {
     if (className === "RegExp" && types.isRegExp(value) && value.lastIndex === 0)
       return this.#marked("RegExp", this.#text(value.source), value.flags);
     if (className === "URL" && value instanceof URL) return this.#marked("URL", this.#text(value.href));
+    if (isBytes(value) && isDetached(value)) return this.#marked("missing", "detached bytes", {}); // CDE1
     if (className === "Buffer" && isBytes(value)) return this.#marked("Buffer", this.#base64(value));
     if (className === "Uint8Array" && isBytes(value)) return this.#marked("bytes", this.#base64(value));
     return this.#marked("missing", this.#text(className), {});
@@ -209,6 +210,16 @@ export class DataEncoder {
 /** Secrets are removed from values only, so a key that holds one cannot be a name. */
 function isName(key: unknown): key is string {
   return typeof key === "string" && redactSecrets(key) === key;
+}
+
+/** Such bytes look empty. Node.js 20 has no `detached` to ask. */
+function isDetached({ buffer }: Uint8Array): boolean {
+  try {
+    void new Uint8Array(buffer, 0, 0);
+    return false;
+  } catch {
+    return true;
+  }
 }
 
 function classNameOf(value: object): string {

@@ -38,6 +38,21 @@ const withChild = (child: object, how: object = {}) => ({
   on: { go: { actions: forwardTo("scale") } },
 });
 
+const VARYING: Record<string, () => unknown> = {
+  "crypto.randomUUID": () => crypto.randomUUID(),
+  "crypto.getRandomValues": () => crypto.getRandomValues(new Uint8Array(1)),
+  "performance.now": () => performance.now(),
+  "process.uptime": () => process.uptime(),
+  "process.hrtime": () => process.hrtime(),
+  "process.hrtime.bigint": () => process.hrtime.bigint(),
+};
+
+function detachedBytes(): Uint8Array {
+  const bytes = new Uint8Array(4);
+  structuredClone(bytes, { transfer: [bytes.buffer] });
+  return bytes;
+}
+
 interface Row {
   readonly config: (isFixed: boolean) => object;
   readonly events?: readonly { type: string }[];
@@ -88,6 +103,11 @@ const REPEATED: Record<string, Row> = {
   "a random number": {
     config: (ok) => inAssign({}, () => bug(ok, Math.random() < 0.7)),
     events: events(...Array.from({ length: 30 }, () => "go")),
+  },
+  NODE_ENV: { config: (ok) => inAssign({}, () => bug(ok, process.env["NODE_ENV"] === "production")) },
+  "NODE_ENV in an action": {
+    config: (ok) => inAction({}, () => bug(ok, process.env["NODE_ENV"] === "production")),
+    options: ACTIONS,
   },
   "the node's path and state": {
     config: (ok) =>
@@ -232,6 +252,29 @@ const UNTOLD: Record<string, Row> = {
     config: (ok) => inAction({}, () => bug(ok, Math.random() >= 0 && isInProduction)),
     options: ACTIONS,
   },
+  ...Object.fromEntries(
+    Object.entries(VARYING).map(([name, read]): [string, Row] => [
+      `${name} in an action`,
+      { config: (ok) => inAction({}, () => bug(ok, read(), isInProduction)), options: ACTIONS },
+    ]),
+  ),
+  "detached bytes in an action": {
+    config: () =>
+      inAction(
+        () => ({ bytes: detachedBytes() }),
+        ({ context }) => context.bytes.slice(),
+      ),
+    options: ACTIONS,
+  },
+  "the offset of bytes in an action": {
+    config: () =>
+      inAction(
+        () => ({ bytes: new Uint8Array(9).subarray(1) }),
+        ({ context: { bytes } }) => new Float32Array(bytes.buffer, bytes.byteOffset, 2),
+      ),
+    options: ACTIONS,
+  },
+  "whether an environment variable exists": { config: (ok) => inAssign({}, () => bug(ok, "TILL_MODE" in process.env)) },
   "an environment variable": { config: (ok) => inAssign({}, () => bug(ok, process.env["TILL_MODE"])) },
   "an environment variable in an action": {
     config: (ok) => inAction({}, () => bug(ok, process.env["TILL_MODE"])),
@@ -281,6 +324,7 @@ const UNTOLD_FROM_OLDEST: Record<string, Row> = {
 /** The crash happens in surroundings that the replay lacks. */
 async function reportOf(crashOf: typeof crashOfChild, { config, events: sent = events("go") }: Row) {
   vi.stubEnv("TILL_MODE", "strict");
+  vi.stubEnv("NODE_ENV", "production");
   isInProduction = true;
   const report = await crashOf(machineOf(config(false)), sent);
   vi.unstubAllEnvs();
@@ -326,6 +370,54 @@ it("repeats a crash that a missing environment variable has caused, although the
   const report = await crashOfChild(till, events("go"));
   vi.stubEnv("TILL_URL", "localhost");
   await expect(replayCrash(till, report)).rejects.toThrow("no price");
+});
+
+it.for<[string, () => number]>([
+  ["performance.now", () => performance.now() / 1_000],
+  ["process.uptime", () => process.uptime()],
+  ["process.hrtime", () => process.hrtime()[0]],
+])("repeats a crash that only an old process has, by %s", async ([, readSeconds]) => {
+  const YEAR_S = 365 * 86_400;
+  const sinceS = readSeconds();
+  const till = (ok: boolean) => machineOf(inAssign({}, () => bug(ok, readSeconds() > sinceS + YEAR_S)));
+  const nowMs = performance.now.bind(performance);
+  const laterS = Math.ceil(sinceS) + 2 * YEAR_S;
+  const hrtime = Object.assign(() => [laterS, 0], { bigint: () => BigInt(laterS) * 10n ** 9n });
+  const real = { uptime: process.uptime.bind(process), hrtime: process.hrtime };
+  const spy = vi.spyOn(performance, "now").mockImplementation(() => nowMs() + 2_000 * YEAR_S);
+  Object.assign(process, { uptime: () => laterS, hrtime });
+  const report = await crashOfChild(till(false), events("go")).finally(() => {
+    spy.mockRestore();
+    Object.assign(process, real);
+  });
+  await expect(replayCrash(till(false), report)).rejects.toThrow("no price");
+  await replayCrash(till(true), report);
+  expect(readSeconds()).toBeLessThan(sinceS + YEAR_S);
+});
+
+it("does not pass because an action has drawn the random number of an assign", async () => {
+  let crashing: number | undefined;
+  const price = (): number => {
+    const drawn = Math.random();
+    if (isInProduction) crashing = drawn;
+    return bug(false, drawn === crashing);
+  };
+  const config = () => ({ on: { go: { actions: [() => Math.random(), assign({ price })] } } });
+  const report = await reportOf(crashOfChild, { config });
+  await expect(replayCrash(machineOf(config()), report)).rejects.toThrow("no price");
+  await expect(replayCrash(machineOf(config()), report, ACTIONS)).rejects.toThrow("without runActions");
+});
+
+it("does not give an action empty bytes in place of detached ones", async () => {
+  const print = ({ context }: Fields): unknown => {
+    try {
+      return context.bytes.slice();
+    } catch {
+      return bug(false);
+    }
+  };
+  const till = machineOf(inAction(() => ({ bytes: detachedBytes() }), print));
+  await expect(replayCrash(till, await crashOfChild(till, events("go")), ACTIONS)).rejects.toThrow("no price");
 });
 
 it("needs the actions of a step in which one has changed what an assign reads", async () => {

@@ -10,23 +10,29 @@ import type { FailedStep } from "../../statechart/crash-cause.js";
 import type { CrashReport, Proof } from "../crash-report.js";
 import { markerOf } from "../data-encoder.js";
 import { isReportedAs } from "../reported-error.js";
+import { contained } from "./containment.js";
 import type { MessageChecks, ReplayRun } from "./replay-run.js";
 import { StepReplay } from "./step-replay.js";
-import type { Surroundings } from "./surroundings.js";
+import { readClocks, type Surroundings } from "./surroundings.js";
 
 /** A step that draws random numbers may have crashed only at some. Its guards and assigns run once for each try. */
 const TRIES_MAX = 16;
+/** The process does nothing else during a proof. */
+const PROOF_MS_MAX = 1_000;
 const RANDOM_NUMBERS_MAX = 50;
 const VARIABLES_MAX = 20;
 const VARIABLE_LENGTH_MAX = 64;
 /** V8's errors for a write to a frozen or sealed object. A report's copy is neither. */
 const FROZEN = /read only|not extensible|Cannot (?:delete|redefine) property/;
+/** V8's errors about the memory behind bytes. A report's copy has other memory. */
+const MEMORY = /detached ArrayBuffer|(?:start offset|byte length) of \w+Array/;
+/** A value of `NODE_ENV` that is only a name, such as `production`. */
+const MODE = /^[a-z][a-z-]{0,19}$/i;
 
 const MISSED: Proof = { outcome: "missed" };
-const UNTRIED: Proof = { outcome: "untried" };
 
 /** The most characters that one proof adds to a report. */
-export const PROOF_LENGTH_MAX = 100 + 25 * RANDOM_NUMBERS_MAX + (VARIABLE_LENGTH_MAX + 50) * VARIABLES_MAX;
+export const PROOF_LENGTH_MAX = 300 + 25 * RANDOM_NUMBERS_MAX + (VARIABLE_LENGTH_MAX + 50) * VARIABLES_MAX;
 
 export interface ProvedStep {
   readonly machine: AnyStateMachine;
@@ -39,6 +45,18 @@ export interface ProvedStep {
 class Readings implements Surroundings {
   readonly randomNumbers: number[] = [];
   readonly env = new Map<string, unknown>();
+  readonly clocks = readClocks();
+  readonly #endMs: number;
+
+  constructor(endMs: number) {
+    this.#endMs = endMs;
+  }
+
+  compute<Result>(step: () => Result): Result {
+    const leftMs = this.#endMs - performance.now();
+    if (leftMs <= 0) throw new Error("the proof has taken too long");
+    return contained(step, leftMs);
+  }
 
   random(draw: () => number): number {
     const number = draw();
@@ -46,9 +64,8 @@ class Readings implements Surroundings {
     return number;
   }
 
-  /** A variable may hold a secret under any name, so the report says only whether it was set. */
   variable(name: string, present: string | undefined): unknown {
-    this.env.set(name, present === undefined ? markerOf("undefined") : markerOf("omitted", "never recorded"));
+    this.env.set(name, recordOf(name, present));
     return present;
   }
 
@@ -56,6 +73,17 @@ class Readings implements Surroundings {
     const hasShortNames = [...this.env.keys()].every((name) => name.length <= VARIABLE_LENGTH_MAX);
     return this.randomNumbers.length <= RANDOM_NUMBERS_MAX && this.env.size <= VARIABLES_MAX && hasShortNames;
   }
+}
+
+/** A variable may hold a secret under any name, so the report says only whether it was set. */
+function recordOf(name: string, value: string | undefined): unknown {
+  if (value === undefined) return markerOf("undefined");
+  return name === "NODE_ENV" && MODE.test(value) ? value : markerOf("omitted", "never recorded");
+}
+
+/** Many libraries read `NODE_ENV`, so an action would often need a stand-in for it. */
+function untried(): Proof {
+  return { outcome: "untried", env: { NODE_ENV: recordOf("NODE_ENV", process.env["NODE_ENV"]) } };
 }
 
 interface Try {
@@ -71,14 +99,14 @@ interface Try {
 /** Proves the crashing step of one machine. `report` is as it will be read: plain JSON. */
 export function proofOf(report: CrashReport, proved: ProvedStep): Proof {
   if (proved.step.thrownBy === "other") return MISSED;
-  const tried = tryRepeatedly(report, proved, false);
+  const tried = tryRepeatedly(report, proved, false, TRIES_MAX);
   return recorded(tried, () => unrepeated(report, proved.step, tried));
 }
 
 /** Proves the way from the oldest event, which has no history states and no spawned actors. */
 export function earlierProofOf(report: CrashReport, proved: ProvedStep, last: Proof): Proof {
   if (proved.step.thrownBy === "other") return MISSED;
-  const tried = tryRepeatedly(report, proved, true);
+  const tried = tryRepeatedly(report, proved, true, last.randomNumbers === undefined ? 1 : TRIES_MAX);
   const leadsToStep = (): boolean => tried.hasGaps || isDeepStrictEqual(tried.before, beforeLastStep(report, proved));
   return recorded(tried, () => (last.outcome === "untried" && leadsToStep() ? last : MISSED));
 }
@@ -90,29 +118,35 @@ function recorded({ hasRepeated, readings }: Try, otherwise: () => Proof): Proof
     outcome: "repeated",
     ...(readings.randomNumbers.length > 0 && { randomNumbers: readings.randomNumbers }),
     ...(readings.env.size > 0 && { env: Object.fromEntries(readings.env) }),
+    clocks: readings.clocks,
   };
 }
 
 /** A step is untried if it has not repeated only for want of the user's actions or stand-ins. */
 function unrepeated({ error }: CrashReport, { action, original }: FailedStep, { hasGaps, run }: Try): Proof {
-  if (original?.hasLostChange === true || FROZEN.test(error.message)) return MISSED;
-  if (action !== undefined) return hasGaps || run?.skippedActions.has(action) === true ? UNTRIED : MISSED;
+  if (original?.hasLostChange === true || FROZEN.test(error.message) || MEMORY.test(error.message)) return MISSED;
+  if (action !== undefined) return hasGaps || run?.skippedActions.has(action) === true ? untried() : MISSED;
   // An action may have changed what a later guard or assign has read.
   const needsActions = original?.hasChanged === true && (run?.skippedActions.size ?? 0) > 0;
-  if (needsActions) return { ...UNTRIED, needsActions };
-  return hasGaps ? UNTRIED : MISSED;
+  if (needsActions) return { ...untried(), needsActions };
+  return hasGaps ? untried() : MISSED;
 }
 
-function tryRepeatedly(report: CrashReport, proved: ProvedStep, isFromOldest: boolean): Try {
+function tryRepeatedly(report: CrashReport, proved: ProvedStep, isFromOldest: boolean, triesMax: number): Try {
+  const endMs = performance.now() + PROOF_MS_MAX;
   for (let count = 1; ; count++) {
-    const tried = tryOnce(report, proved, isFromOldest);
+    const tried = tryOnce(report, proved, isFromOldest, new Readings(endMs));
     const mayDiffer = tried.readings.randomNumbers.length > 0 && proved.step.thrownBy !== "action";
-    if (tried.hasRepeated || !mayDiffer || count === TRIES_MAX) return tried;
+    if (tried.hasRepeated || !mayDiffer || count === triesMax) return tried;
   }
 }
 
-function tryOnce(report: CrashReport, { machine, innerPlace, checks }: ProvedStep, isFromOldest: boolean): Try {
-  const readings = new Readings();
+function tryOnce(
+  report: CrashReport,
+  { machine, innerPlace, checks }: ProvedStep,
+  isFromOldest: boolean,
+  readings: Readings,
+): Try {
   const options = { machine, report, innerPlace, isFromOldest, runsActions: false, checks, surroundings: readings };
   const replay = new StepReplay(options);
   let before: unknown;
@@ -131,7 +165,7 @@ function tryOnce(report: CrashReport, { machine, innerPlace, checks }: ProvedSte
 }
 
 function beforeLastStep(report: CrashReport, { machine, checks }: ProvedStep): unknown {
-  const surroundings = new Readings();
+  const surroundings = new Readings(Infinity);
   const options = { machine, report, innerPlace: null, isFromOldest: false, runsActions: false, checks, surroundings };
   return contentOf(new StepReplay(options).begin().run);
 }
