@@ -110,6 +110,31 @@ it.each([
   expect(report.paths).toBeGreaterThan(0);
 });
 
+describe("a state that grows or is large", () => {
+  const events = [{ type: "note" }];
+
+  it("is followed for at most 1,000 steps", async () => {
+    const disk = { lines: [] as string[] };
+    const machine = createMachine({ on: { note: { actions: () => void disk.lines.push("") } } });
+    const create = (here: Here) => {
+      disk.lines = [];
+      return tree({ machine })(here);
+    };
+    const { model } = await testNode(create, { ...RACES, maxSteps: 20, events, outside: disk });
+    expect(model).toMatchObject({ states: 1_000, depth: 1_000, isComplete: false });
+  });
+
+  it.each(["outside", "context"])("gets fewer steps if it is the %s", async (place) => {
+    const large = { text: "x".repeat(20_000) };
+    const count = assign(({ context }) => ({ count: context["count"] + 1 }));
+    const context = { count: 0, ...(place === "context" && large) };
+    const machine = createMachine({ context, on: { note: { actions: count } } } as never);
+    const outside = place === "outside" ? large : {};
+    const { model } = await testNode(tree({ machine }), { ...RACES, maxSteps: 5, events, outside });
+    expect(model?.steps).toBeLessThan(70);
+  });
+});
+
 it("gives the event loop turns while the model runs", async () => {
   let isModel = false;
   let hasHadTurn = false;

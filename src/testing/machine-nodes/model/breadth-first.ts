@@ -36,6 +36,7 @@ export async function searchBreadthFirst(visits: Visits, stepsMax: number): Prom
         if (visit !== null && isNew(visit, deviations)) next.push({ visit, deviations });
       }
     }
+    if (visits.hasCutPath) return { states: seen.size, depth, hasSeenAll: false };
     level = next;
   }
   return { states: seen.size, depth, hasSeenAll: true };

@@ -63,6 +63,6 @@ async function searchAll(visits: Visits, maxSteps: number): Promise<ModelReport>
   const hasSeenAllRounds = await searchLateRounds(visits, STEPS_FACTORS.lateRounds * maxSteps);
   const gaps = [...visits.gaps];
   const unrepeated = visits.suspects.length;
-  const isComplete = hasSeenAll && hasSeenAllRounds && gaps.length + unrepeated === 0;
+  const isComplete = hasSeenAll && hasSeenAllRounds && !visits.hasCutPath && gaps.length + unrepeated === 0;
   return { steps: visits.stepCount, states, depth, isComplete, unrepeated, gaps };
 }

@@ -3,20 +3,27 @@
  *
  * Most parts of a state are shared with the state before it. So each part gets a number, for which its text is made once.
  */
+import { createHash } from "node:crypto";
 import type { AnyMachineSnapshot } from "xstate";
 import type { Member, ModelState, Timer } from "./state.js";
 import { textOfValue } from "./value-text.js";
 
+/** Of a longer text, only a hash is kept. */
+const KEPT_LENGTH_MAX = 500;
+
 export class StateKeys {
   readonly #ofTexts = new Map<string, number>();
   readonly #ofParts = new WeakMap<object, number>();
+  #textLength = 0;
 
-  keyOf({ members, calls, timers }: ModelState, outsideText: string): string {
+  /** `textLength` is that of the texts which it had to read for this key. */
+  keyOf({ members, calls, timers }: ModelState, outsideText: string): { key: string; textLength: number } {
+    this.#textLength = 0;
     let key = `${this.#numberOfText(outsideText)}`;
     for (const path of Object.keys(members).toSorted()) key += ` ${this.#keyOfMember(path, members[path] as Member)}`;
     for (const call of calls) key += `c${this.#numberOf(call, () => ({ ...call, sinceMs: 0 }))}`;
     for (const timer of timers) key += `t${this.#numberOf(timer, () => partsOfTimer(timer))}`;
-    return key;
+    return { key, textLength: this.#textLength };
   }
 
   #keyOfMember(path: string, { snapshot, invocations, isUnlisted }: Member): string {
@@ -34,8 +41,10 @@ export class StateKeys {
   }
 
   #numberOfText(text: string): number {
-    if (!this.#ofTexts.has(text)) this.#ofTexts.set(text, this.#ofTexts.size);
-    return this.#ofTexts.get(text) as number;
+    this.#textLength += text.length;
+    const kept = text.length > KEPT_LENGTH_MAX ? createHash("sha256").update(text).digest("base64") : text;
+    if (!this.#ofTexts.has(kept)) this.#ofTexts.set(kept, this.#ofTexts.size);
+    return this.#ofTexts.get(kept) as number;
   }
 }
 

@@ -2,6 +2,9 @@
  * Takes the moves of the model's searches, calls `check`, and gathers _suspects_: the paths on which either throws.
  *
  * A _visit_ is a state with its path, and with a copy of the outside state, which is restored before each move from it.
+ *
+ * A state may grow with each step, as a log does, and each step copies it. So paths have a greatest length, and a step with
+ * a large state counts as several. Otherwise time and memory would grow with the square of the steps.
  */
 import { InvalidOptionError } from "../../../base/errors.js";
 import { textOf } from "../../../base/mishaps.js";
@@ -21,6 +24,9 @@ const BACKLOG_MAX = 3;
 const ALIKE_MAX = 10;
 /** After so many steps, the test runner gets a turn of the event loop. */
 const STEPS_PER_TURN = 1_000;
+const PATH_LENGTH_MAX = 1_000;
+/** A step counts once more for each so many characters in the texts of the states that it makes. */
+const CHARACTERS_PER_STEP = 2_000;
 
 /** The last step of a path. */
 interface Trail {
@@ -33,6 +39,8 @@ export interface Visit {
   readonly state: ModelState;
   readonly outside: SavedOutside;
   readonly trail: Trail | null;
+  /** The length of its path. */
+  readonly depth: number;
 }
 
 export class Visits {
@@ -43,6 +51,10 @@ export class Visits {
   readonly slips: Path[] = [];
   readonly gaps = new Set<string>();
   stepCount = 0;
+  /** Whether a path was too long to go on. */
+  hasCutPath = false;
+  /** The steps so far, of which those with a large state count as several. */
+  #cost = 0;
   readonly #run: MachineRun;
   readonly #settings: MachineTestSettings;
   readonly #suspectsMax: number;
@@ -61,7 +73,7 @@ export class Visits {
     this.#settings = settings;
     this.#suspectsMax = suspectsMax;
     this.#model = new Model(run, settings);
-    this.origin = { state: this.#model.origin, outside: saveOutside(outside), trail: null };
+    this.origin = { state: this.#model.origin, outside: saveOutside(outside), trail: null, depth: 0 };
     if (settings.documents.length > 0) this.gaps.add("the model sends no documents");
   }
 
@@ -77,14 +89,21 @@ export class Visits {
   }
 
   mustEnd(stepsMax: number): boolean {
-    return this.stepCount >= stepsMax || this.suspects.length >= this.#suspectsMax;
+    return this.#cost >= stepsMax || this.suspects.length >= this.#suspectsMax;
   }
 
+  /** Call it once for each new visit. */
   keyOf({ state, outside }: Visit): string {
-    return this.#keys.keyOf(state, outside.text);
+    const { key, textLength } = this.#keys.keyOf(state, outside.text);
+    this.#cost += Math.floor(textLength / CHARACTERS_PER_STEP);
+    return key;
   }
 
-  movesFrom({ state }: Visit): readonly Move[] {
+  movesFrom({ state, depth }: Visit): readonly Move[] {
+    if (depth >= PATH_LENGTH_MAX) {
+      this.hasCutPath = true;
+      return [];
+    }
     const backlog = state.calls.reduce((count, { behind }) => count + 1 + behind.length, 0);
     return this.#model.movesFrom(state).filter(({ isSample }) => isSample !== true || backlog < BACKLOG_MAX);
   }
@@ -93,6 +112,7 @@ export class Visits {
   async take(from: Visit, move: Move): Promise<Visit | null> {
     const model = this.#model;
     this.stepCount++;
+    this.#cost++;
     if (this.stepCount % STEPS_PER_TURN === 0) await nextTurn();
     try {
       restoreOutside(from.outside);
@@ -103,7 +123,8 @@ export class Visits {
       const checking = this.#settings.check(model.node, model.situationOf(from.state, move, stepped, sentSoFar));
       if (checking instanceof Promise) await this.#run.tree.finish(checking);
       const saved = saveOutside(this.#outside);
-      return { state: stepped.state, outside: saved.text === from.outside.text ? from.outside : saved, trail };
+      const outside = saved.text === from.outside.text ? from.outside : saved;
+      return { state: stepped.state, outside, trail, depth: from.depth + 1 };
     } catch (error) {
       if (error instanceof ModelGap) this.gaps.add(error.message);
       else this.#suspect(error, { before: from.trail, id: move.id, sent: [] });
@@ -126,6 +147,6 @@ function pathOf(last: Trail): Path {
 
 function stepsOf(last: Trail): readonly Trail[] {
   const trails: Trail[] = [];
-  for (let trail: Trail | null = last; trail !== null; trail = trail.before) trails.unshift(trail);
-  return trails;
+  for (let trail: Trail | null = last; trail !== null; trail = trail.before) trails.push(trail);
+  return trails.toReversed();
 }
