@@ -21,7 +21,7 @@ export interface NodeTestReport {
   readonly isComplete: boolean;
   /** A path to each of the `deadEnds`, as a text that `replay` takes. */
   readonly deadEndPaths: Readonly<Record<string, string>>;
-  /** The events between machines for which the receiver has no transition in any state. A likely misspelling fails the test. */
+  /** The events for which the receiver has no transition in any state. A likely misspelling, or a raised one, fails the test. */
   readonly unknownEvents: readonly string[];
   /** Only with `outside`. */
   readonly model?: ModelReport;

@@ -1,6 +1,6 @@
 /** A generated test fails for a misspelt event or an unknown target, without any assertion on its report. */
 import { describe, expect, it } from "vitest";
-import { type AnyStateMachine, assign, createMachine, raise, sendParent } from "xstate";
+import { type AnyStateMachine, assign, createMachine, raise, sendParent, sendTo } from "xstate";
 import { z } from "zod";
 import { actorKind, liveKind, sendToActor } from "../../src/app.js";
 import { sendToNode } from "../../src/index.js";
@@ -78,9 +78,47 @@ describe("a misspelt event", () => {
     const inner = createMachine({ entry: sendParent({ type: "fillled" }) });
     const invoking = createMachine({ invoke: { id: "tank", src: inner }, on: { go: {}, filled: {} } });
     expect((await errorOf({ machine: invoking })).reason).toContain("tank in top sent fillled to top");
-    const raising = (type: string) => createMachine({ on: { go: { actions: raise({ type }) }, filled: {} } });
-    expect((await errorOf({ machine: raising("fillled") })).reason).toContain("top sent fillled to top");
-    await reportOf({ machine: raising("audit") });
+  });
+
+  describe("is not a type that another machine handles", () => {
+    const toBoth = on("go", [sendToNode("one", { type: "item" }), sendToNode("list", { type: "item" })]);
+    const list = { id: "list", machine: on("items") };
+
+    it.each(MODES)("with %s", async (_, options) => {
+      const report = await reportOf({ machine: toBoth, children: [{ id: "one", machine: on("item") }, list] }, options);
+      expect(report.unknownEvents).toHaveLength(1);
+    });
+
+    it("if that machine is invoked", async () => {
+      const invoke = [
+        { id: "one", src: on("item") },
+        { id: "list", src: list.machine },
+      ];
+      const actions = invoke.map(({ id }) => sendTo(id, { type: "item" }));
+      const report = await reportOf({ machine: createMachine({ invoke, on: { go: { actions } } }) });
+      expect(report.unknownEvents).toHaveLength(1);
+    });
+
+    it("unless that is the template or the kind of the sender", async () => {
+      const sender = (action: unknown) =>
+        createMachine({ after: { 10: { actions: action } }, on: { item: {} } } as never);
+      const supervision = { template: { machine: sender(sendParent({ type: "item" })) } };
+      const parent = createMachine({ on: { go: {}, items: {} } });
+      const machineOptions = { children: () => [{ id: "job" }] };
+      expect((await errorOf({ machine: parent, machineOptions, supervision }, SUBTREE)).reason).toContain(
+        "top.job sent item",
+      );
+      const kind = actorKind("bell", sender(sendToActor(actorKind("list", list.machine), "l", { type: "item" })));
+      const options = { ...SUBTREE, actors: [{ kind, id: "b" }] };
+      expect((await errorOf({ machine: on("go") }, options)).reason).toContain("the kind bell sent item");
+    });
+
+    it("unless that is the sender, or handles it only by a wildcard", async () => {
+      const forwarding = createMachine({ on: { go: { actions: sendToNode("list", { type: "item" }) }, item: {} } });
+      expect((await errorOf({ machine: forwarding, children: [list] })).reason).toContain("did you mean items?");
+      const withWildcard = [{ id: "one", machine: on("*") }, list];
+      expect((await errorOf({ machine: toBoth, children: withWildcard })).reason).toContain("did you mean items?");
+    });
   });
 
   it("passes if the receiver's schema may rename it", async () => {
@@ -116,6 +154,36 @@ describe("a misspelt event", () => {
   });
 });
 
+describe("an event that a machine sends to itself and no state handles", () => {
+  const event = { type: "item.add" };
+  const machineWith = (actions: unknown, more: object = {}) =>
+    createMachine({ on: { go: { actions }, "item.added": {} }, ...more } as never);
+
+  it.each([
+    ["raise", raise(event)],
+    ["a delayed raise", raise(event, { delay: 500 })],
+    ["sendTo", sendTo(({ self }) => self, event)],
+  ])("fails with %s, although another machine handles it", async (_, action) => {
+    const children = [{ id: "cart", machine: on(event.type) }];
+    const { reason, report } = await errorOf({ machine: machineWith(action), children });
+    const text = "top raised item.add, but has no transition for it; it handles item.added, go";
+    expect(reason).toContain(`${text}\nCorrect the event's type`);
+    expect(report?.unknownEvents).toEqual([text]);
+  });
+
+  it("passes if it may wake an always", async () => {
+    const states = { waiting: { always: { guard: () => false, target: "ready" } }, ready: {} };
+    const report = await reportOf({ machine: machineWith(raise(event), { initial: "waiting", states }) });
+    expect(report.unknownEvents).toEqual([]);
+  });
+});
+
+it("lists an event that an invoked machine sends and its parent ignores", async () => {
+  const src = createMachine({ entry: sendParent({ type: "audit" }) });
+  const report = await reportOf({ machine: createMachine({ invoke: { id: "tank", src }, on: { go: {} } }) });
+  expect(report.unknownEvents).toEqual([expect.stringContaining("tank in top sent audit to top")]);
+});
+
 describe("a target that has existed on no path", () => {
   const lister = (target: string, template: AnyStateMachine) => ({
     machine: createMachine({
@@ -134,6 +202,45 @@ describe("a target that has existed on no path", () => {
   it("fails beside listed children", async () => {
     const { reason } = await errorOf(lister("jbo", pump.machine));
     expect(reason).toContain("top.jbo, which has existed on no path\nCorrect the id, or add a sample");
+  });
+
+  describe.each([{}, SUBTREE])("passes if it starts beyond the search (%o)", (options) => {
+    const count = assign(({ context }) => ({ count: context["count"] + 1 }));
+    const counting = (actions: unknown[]) =>
+      createMachine({ context: { count: 0 }, on: { go: { actions: [count, ...actions] } } } as never);
+
+    it("as a listed child", async () => {
+      const children = ({ context }: { context: { count: number } }) => [
+        { id: context.count < 1e4 ? "early" : "late" },
+      ];
+      const machine = counting([sendToNode("late", { type: "start" })]);
+      const node = { machine, machineOptions: { children }, supervision: { template: { machine: pump.machine } } };
+      expect((await reportOf(node, options)).unknownTargets).toEqual(["top.late"]);
+    });
+
+    it.runIf("subtree" in options)("as an actor of a bare kind", async () => {
+      const kind = actorKind("meter", on("count"));
+      const machine = counting([sendToActor(kind, "m", { type: "count" })]);
+      expect((await reportOf({ machine }, { ...options, actors: [kind] })).unknownTargets).toEqual(["meter/m"]);
+    });
+  });
+
+  it.each([
+    ["plnat.hall.valve", "A full path begins with plant."],
+    ["plnat", "A full path begins with plant."],
+    ["parent", "A bare id names a child. For the parent, use sendParent."],
+    ["hall", "A bare id names a child. For the ancestor, write plant.hall."],
+  ])("fails if a node without children writes %s", async (target, remedy) => {
+    expect((await errorOf({ path: "plant.hall.pump", machine: sending(target) })).reason).toContain(remedy);
+  });
+
+  it.each([
+    ["plant.pump", "plant1"],
+    ["devices.hub", "device"],
+    ["host", "post"],
+    ["hall", "parent"],
+  ])("passes if %s writes %s, which may join", async (path, target) => {
+    expect((await reportOf({ path, machine: sending(target) })).unknownTargets).toEqual([`${path}.${target}`]);
   });
 
   it("is not a child that comes and goes within one step", async () => {

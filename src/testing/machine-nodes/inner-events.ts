@@ -1,12 +1,11 @@
 /**
- * Finds the misspelt events within one node or actor: those of `raise`, and those between a machine and the machines that
+ * Finds the unknown events within one node or actor: those of `raise`, and those between a machine and the machines that
  * it invokes or spawns. They pass through no outbox, so the runtime does not judge them.
  */
-import type { AnyStateMachine, InspectionEvent } from "xstate";
+import type { AnyStateMachine, AnyStateNode, InspectionEvent } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
 import { isUnknownEvent } from "../../tree/node/machine/events/unknown-events.js";
-import { isMachine } from "../../tree/statechart/describe.js";
-import { judgeUnknownEvent } from "../../tree/statechart/misspelt-events.js";
+import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
 
 /** Each end is an actor of XState. */
 export interface InnerEvent {
@@ -16,18 +15,24 @@ export interface InnerEvent {
   readonly receiver: AnyStateMachine;
 }
 
-/** Returns the misspelt event that XState reports here, or none. */
+/** Returns the event that XState reports here if no state of its receiver handles it, or else none. */
 export function misspeltEventIn(inspected: InspectionEvent): readonly InnerEvent[] {
   const to = inspected.actorRef;
-  if (inspected.type === "@xstate.event") return ifMisspelt(inspected.sourceRef, inspected.event, to);
+  if (inspected.type === "@xstate.event") return ifUnknown(inspected.sourceRef, inspected.event, to);
   if (inspected.type !== "@xstate.action" || inspected.action.type !== "xstate.raise") return [];
-  return ifMisspelt(to, propertyOf(inspected.action.params, "event"), to);
+  return ifUnknown(to, propertyOf(inspected.action.params, "event"), to);
 }
 
-function ifMisspelt(from: unknown, event: unknown, to: unknown): readonly InnerEvent[] {
+function ifUnknown(from: unknown, event: unknown, to: unknown): readonly InnerEvent[] {
   const type = propertyOf(event, "type");
   if (typeof type !== "string" || type.startsWith("xstate.") || !isMachine(propertyOf(from, "logic"))) return [];
   const receiver = propertyOf(to, "logic");
   if (!isMachine(receiver) || !isUnknownEvent(receiver, type)) return [];
-  return judgeUnknownEvent(receiver, type).isMisspelt ? [{ from, type, to, receiver }] : [];
+  const isWakeUp = from === to && withDescendants(receiver.root).some(mayRestWithAlways);
+  return isWakeUp ? [] : [{ from, type, to, receiver }];
+}
+
+/** XState tries such an `always` again with every event, so a machine may raise one for that alone. */
+function mayRestWithAlways({ always = [] }: AnyStateNode): boolean {
+  return always.length > 0 && always.every(({ guard, target }) => guard !== undefined || target === undefined);
 }

@@ -7,6 +7,7 @@ import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/events/
 import { machineHostOf } from "../../tree/node/machine/host.js";
 import type { MachineTemplate } from "../../tree/node/machine/options.js";
 import { lastToken, parentPath, pathBelow, rootOf } from "../../tree/protocol/path.js";
+import { judgeUnknownEvent } from "../../tree/statechart/misspelt-events.js";
 import type { RunMachines } from "./run-machines.js";
 import { nameOf } from "./tested-machine.js";
 
@@ -15,6 +16,12 @@ export interface Sending {
   readonly from: string;
   readonly type: string;
   readonly to: string;
+}
+
+interface InnerSending extends Sending {
+  readonly receiver: AnyStateMachine;
+  /** Its sender is its receiver. */
+  readonly isRaised: boolean;
 }
 
 /** What `sendToNode` has sent in the last step, and `sendToActor` to these actors. */
@@ -55,14 +62,36 @@ export function logIfUnknown(machines: RunMachines, sending: Sending): void {
   if (receiver !== undefined && isUnknownEvent(receiver, sending.type)) logUnknownEvent(core, receiver, sending);
 }
 
-/** Logs the misspelt events of the last step that have not left their node or actor. */
+/** Logs the unknown events of the last step between the machines within one node or actor. */
 export function logInnerEvents(machines: RunMachines): void {
-  for (const { path, machine } of machines.active) {
+  for (const { isRaised, receiver, ...sending } of innerEventsOf(machines))
+    if (!isRaised) logUnknownEvent(machines.own.runtime.core, receiver, sending);
+}
+
+/** Describes the unknown events that machines have sent to themselves in the last step. Nobody else can be meant. */
+export function unknownRaisesOf(machines: RunMachines): readonly string[] {
+  return innerEventsOf(machines).flatMap(({ isRaised, receiver, from, type }) =>
+    isRaised ? `${from} raised ${type}, but has no transition for it; ${judgeUnknownEvent(receiver, type).hint}` : [],
+  );
+}
+
+/** The name of an actor that the machine at this path has invoked or spawned. */
+export function labelOfInner(actor: AnyActor, path: string): string {
+  return `${nameOf(actor)} in ${path}`;
+}
+
+function innerEventsOf(machines: RunMachines): readonly InnerSending[] {
+  return machines.active.flatMap(({ path, machine }) => {
     const label = (actor: unknown): string =>
-      actor === machine.actor?.root ? path : `${nameOf(actor as AnyActor)} in ${path}`;
-    for (const { from, type, to, receiver } of machine.record.misspelt)
-      logUnknownEvent(machines.own.runtime.core, receiver, { from: label(from), type, to: label(to) });
-  }
+      actor === machine.actor?.root ? path : labelOfInner(actor as AnyActor, path);
+    return machine.record.misspelt.map(({ from, type, to, receiver }) => ({
+      from: label(from),
+      type,
+      to: label(to),
+      receiver,
+      isRaised: from === to,
+    }));
+  });
 }
 
 /** A schema may rename an event, so the machine behind one cannot judge it. */

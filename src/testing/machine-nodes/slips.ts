@@ -3,10 +3,11 @@
  * step fails. They fail the test at its end, when the report is whole and all children are known.
  */
 import { unknownEventsOf } from "../../tree/node/machine/events/unknown-events.js";
+import { EventHandlers } from "./event-handlers.js";
 import type { MachineRun } from "./machine-run.js";
 import type { MachineTestSettings } from "./options.js";
-import { logIfUnknown, logInnerEvents, sendingsOf } from "./sendings.js";
-import { repeats, type Suspect, Targets } from "./targets.js";
+import { logIfUnknown, logInnerEvents, sendingsOf, unknownRaisesOf } from "./sendings.js";
+import { repeats, type Search, type Suspect, Targets } from "./targets.js";
 
 const EVENT_REMEDY = "Correct the event's type, or give the receiver a transition for it.";
 /** A wrong prefix makes a slip of each id. */
@@ -27,6 +28,7 @@ export interface Slip extends Sighting {
 
 export class Slips {
   readonly #targets: Targets;
+  readonly #handlers = new EventHandlers();
   readonly #unknownEvents = new Set<string>();
   /** By the runtime's text. */
   readonly #misspelt = new Map<string, Sighting>();
@@ -48,6 +50,7 @@ export class Slips {
   /** Call it before a run's first step. */
   begin({ machines }: MachineRun): void {
     this.#targets.watch(machines.own);
+    this.#handlers.addDeclared(machines);
   }
 
   /** Call it after each step. */
@@ -61,40 +64,48 @@ export class Slips {
   /** Call it after an ending. Its steps are not seen one by one, so they tell nothing about targets. */
   addEvents(run: MachineRun): void {
     const stepCount = run.taken.length;
+    this.#handlers.addRunning(run.machines);
     for (const text of misspeltEventsOf(run)) keepEarlier(this.#misspelt, text, { run, stepCount });
     for (const { text } of unknownEventsOf(run.tree.core)) this.#unknownEvents.add(text);
+    for (const text of unknownRaisesOf(run.machines)) this.#unknownEvents.add(text);
   }
 
   /** Call it when all paths have been taken. Returns the slip with the shortest path, whose text also names others. */
-  verdict(): Slip | undefined {
-    const slips = [...this.#ofEvents(), ...this.#ofTargets()].toSorted((one, other) => one.stepCount - other.stepCount);
+  verdict(search: Search): Slip | undefined {
+    const found = [...this.#ofEvents(), ...this.#ofTargets(search)];
+    const slips = found.toSorted((one, other) => one.stepCount - other.stepCount);
     const [first, ...others] = slips.slice(0, SHOWN_MAX);
     return first && { ...first, text: [first.text, ...others.map(({ text }) => `Also, ${text}`)].join("\n") };
   }
 
   #ofEvents(): readonly Slip[] {
-    return Array.from(this.#misspelt, ([text, sighting]) => ({
+    const slips = [...this.#misspelt].filter(([text]) => !this.#handlers.isMeantForAnother(text));
+    return slips.map(([text, sighting]) => ({
       ...sighting,
       text: `${text}\n${EVENT_REMEDY}`,
       isIn: (run) => misspeltEventsOf(run).includes(text),
     }));
   }
 
-  #ofTargets(): readonly Slip[] {
+  #ofTargets(search: Search): readonly Slip[] {
     return [...this.#suspects.values()].flatMap(({ suspect, ...sighting }) => {
-      const text = this.#targets.judge(suspect);
+      const text = this.#targets.judge(suspect, search);
       const isIn = (run: MachineRun): boolean => repeats(run, suspect);
       return text === null ? [] : { ...sighting, text, isIn };
     });
   }
 }
 
-/** Those of the run so far. Call it after each step, because the runtime does not see all of them. */
+/**
+ * Those of the run so far, and the unknown events that its last step has raised. Call it after each step, because the
+ * runtime does not see all of them.
+ */
 export function misspeltEventsOf({ machines, actors, tree }: MachineRun): readonly string[] {
   for (const sending of sendingsOf(machines, actors.targets))
     if (machines.at(sending.to) === undefined) logIfUnknown(machines, sending);
   logInnerEvents(machines);
-  return unknownEventsOf(tree.core).flatMap(({ text, isMisspelt }) => (isMisspelt ? text : []));
+  const sent = unknownEventsOf(tree.core).flatMap(({ text, isMisspelt }) => (isMisspelt ? text : []));
+  return [...sent, ...new Set(unknownRaisesOf(machines))];
 }
 
 function keepEarlier<Kept extends Sighting>(sightings: Map<string, Kept>, key: string, sighting: Kept): void {

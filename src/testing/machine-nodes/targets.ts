@@ -4,12 +4,16 @@
  * Each is listed in the report. It also fails the test, unless it may be correct:
  *
  * TRG1. Children may join from outside. So a node that admits them passes if it has had no child, or if it has no
- *       template and the id comes from the user's samples. The id of a sibling is a mistake even then.
+ *       template and the id comes from the user's samples. An id that plainly means another node, such as a
+ *       sibling, is a mistake even then.
  * TRG2. A machine may make up new ids on each path, and a setback or a race may keep such a child from ever starting. So
  *       events for the children of a template count only in a healthy tree without races.
  * TRG3. A replay sees only one path. So it judges such a child or an actor only if its text names that target.
+ * TRG4. A template's child, or an actor that an event creates, may start only beyond the search. So it is a mistake only
+ *       after a complete search.
  */
-import { lastToken, parentPath } from "../../tree/protocol/path.js";
+import { isNearly } from "../../base/misspellings.js";
+import { lastToken, parentPath, rootOf } from "../../tree/protocol/path.js";
 import type { MachineRun } from "./machine-run.js";
 import type { MachineTestSettings } from "./options.js";
 import type { Member } from "./run-machines.js";
@@ -28,6 +32,11 @@ interface Parent {
 export interface Suspect extends Sending {
   /** Null for an actor. */
   readonly parent: Parent | null;
+}
+
+export interface Search {
+  /** Whether it has tried every step in every exact state, and no actor has lacked a stand-in. */
+  readonly isComplete: boolean;
 }
 
 export class Targets {
@@ -66,28 +75,37 @@ export class Targets {
   }
 
   /** Call it when all paths have been taken. Returns the mistake and its remedy, or null if there may be none. */
-  judge(suspect: Suspect): string | null {
+  judge(suspect: Suspect, { isComplete }: Search): string | null {
     const { from, type, to, parent } = suspect;
     if (this.#existing.has(to)) return null;
     const problem = `${to}, which has existed on no path`;
     const { replay, replayText } = this.#settings;
-    const knowsAllChildren = replay === null || parent?.hasTemplate === false; // TRG3
+    const hasSeenEnough = isComplete || !this.#mayStartLater(suspect); // TRG4
+    const knowsAllChildren = replay === null ? hasSeenEnough : parent?.hasTemplate === false; // TRG3
     const isMistake = replayText.includes(problem) || (knowsAllChildren && this.#isMistake(suspect));
     return isMistake ? `${from} sent ${type} to ${problem}\n${this.#remedyFor(suspect)}` : null;
+  }
+
+  #mayStartLater({ to, parent }: Suspect): boolean {
+    if (parent !== null) return parent.hasTemplate;
+    return this.#settings.actors.some(({ kind, id }) => id === undefined && to.startsWith(`${kind.name}/`));
   }
 
   /** TRG1 */
   #isMistake({ to, parent }: Suspect): boolean {
     if (parent === null || !parent.acceptsJoining || this.#siblingMeantBy(to) !== undefined) return true;
-    if (this.#childIdsOf(parent.path).length === 0) return false;
     const { events, documents, invocations } = this.#settings;
-    return parent.hasTemplate || !contains([events, documents, invocations], lastToken(to), new Set());
+    const isInSamples = contains([events, documents, invocations], lastToken(to), new Set());
+    if (this.#childIdsOf(parent.path).length > 0) return parent.hasTemplate || !isInSamples;
+    return !isInSamples && remedyForAncestor(parent.path, lastToken(to)) !== undefined;
   }
 
   #remedyFor({ to, parent }: Suspect): string {
     if (parent === null) return "Correct the id, list that actor in actors, or send the event with create.";
     const sibling = this.#siblingMeantBy(to);
     if (sibling !== undefined) return `A bare id names a child. For the sibling, write ${sibling}.`;
+    const forAncestor = remedyForAncestor(parent.path, lastToken(to));
+    if (forAncestor !== undefined) return `${forAncestor} If you mean a child, declare it in children.`;
     const ids = this.#childIdsOf(parent.path);
     const listed = ids.slice(0, LISTED_MAX).join(", ") + (ids.length > LISTED_MAX ? " and others" : "");
     const known = parent.hasTemplate || ids.length === 0 ? "" : ` (${parent.path} has ${listed})`;
@@ -110,6 +128,23 @@ export class Targets {
 export function repeats(run: MachineRun, { from, type, to, parent }: Suspect): boolean {
   const isSame = (each: Sending): boolean => each.from === from && each.type === type && targetOf(run, each) === to;
   return sendingsOf(run.machines, run.actors.targets).some(isSame) && !mayBeHindered(run, parent);
+}
+
+/** Undefined unless the id, which the node at this path takes for a child's, plainly means a node above it. */
+function remedyForAncestor(path: string, id: string): string | undefined {
+  const above = parentPath(path);
+  if (above === null) return undefined;
+  if (id === "parent") return "A bare id names a child. For the parent, use sendParent.";
+  const root = rootOf(path);
+  if (isNearly(id, root) && stemOf(id) !== stemOf(root)) return `A full path begins with ${root}.`;
+  const ids = above.split(".");
+  const ancestor = ids.slice(0, ids.lastIndexOf(id) + 1).join(".");
+  return ancestor === "" ? undefined : `A bare id names a child. For the ancestor, write ${ancestor}.`;
+}
+
+/** `device` and `devices2` are no misspellings of `devices`. */
+function stemOf(id: string): string {
+  return id.replace(/s?\d*$/, "");
 }
 
 /** Undefined unless the test can tell whether it exists. */
