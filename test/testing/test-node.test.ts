@@ -210,9 +210,12 @@ describe("rejects", () => {
   });
 });
 
-it("a failing path has an arrow after each step, also for a machine without states", async () => {
+it("a failing path has no arrow after a step that shows no state, and still replays", async () => {
   const machine = createMachine({ on: { ring: {} } });
   const check = (): void => assert.fail("wrong");
-  const failure = testNode((here) => createNode({ path: "bell", ...here, machine }), { check });
-  await expect(failure).rejects.toThrow(/^ {2}1\. start → $/m);
+  const test = (options: object) =>
+    testNode((here) => createNode({ path: "bell", ...here, machine }), { check, ...options });
+  const replay = await test({}).then(String, (error: Error) => error.message);
+  expect(replay).toMatch(/^ {2}1\. start$/m);
+  await expect(test({ replay })).rejects.toThrow(replay);
 });

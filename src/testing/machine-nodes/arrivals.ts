@@ -5,7 +5,7 @@
  * step can be that at a time, so `replay` needs nothing but their number.
  */
 import type { MachineRun } from "./machine-run.js";
-import { ARROW, type RunStep, statesOfLine } from "./run-step.js";
+import { lineOfStep, type RunStep, statesOfLine } from "./run-step.js";
 
 /** A path of at most so many steps is shown in full. */
 const UNFOLDED_MAX = 12;
@@ -51,7 +51,7 @@ export function foldedLines(run: MachineRun, texts: readonly string[]): readonly
 function foldedLine(texts: readonly string[], types: readonly string[]): string {
   const distinct = [...new Set(types.flatMap((each) => each.split(",")))];
   const listed = distinct.slice(0, TYPES_MAX).join(", ") + (distinct.length > TYPES_MAX ? " and others" : "");
-  return `${texts.length} arrivals in order (${listed})${ARROW}${lastStatesOf(texts)}`;
+  return lineOfStep(`${texts.length} arrivals in order (${listed})`, lastStatesOf(texts));
 }
 
 /** A line ends with the node's own states, and then those of each descendant that has changed, behind its path. */
