@@ -11,7 +11,7 @@ import type { MachineRun } from "../../src/testing/machine-nodes/machine-run.js"
 import { Calls } from "../../src/testing/machine-nodes/model/calls.js";
 import { Model, viewsOf } from "../../src/testing/machine-nodes/model/model.js";
 import type { Move } from "../../src/testing/machine-nodes/model/moves.js";
-import { startWithRaces } from "../../src/testing/machine-nodes/model/search-model.js";
+import { type RealStart, startWithRaces } from "../../src/testing/machine-nodes/model/real-start.js";
 import { type Call, ModelGap, type ModelState } from "../../src/testing/machine-nodes/model/state.js";
 import { ModelTree } from "../../src/testing/machine-nodes/model/tree.js";
 import { resolveSettings } from "../../src/testing/machine-nodes/options.js";
@@ -100,7 +100,9 @@ async function walkTogether(seed: number, { create, options }: Tested = randomTr
   const random = seededRandom(seed);
   let model!: Model;
   let stepCount = 0;
-  await explorer.probe(async (run) => void (model = new Model(run, settings)));
+  let start: RealStart | undefined;
+  await explorer.probe(async (run) => void (start = await startWithRaces(run)));
+  await explorer.probe(async (run) => void (model = new Model(run, settings, start)));
   const failure = await explorer.probe(async (run) => {
     let { state } = model.take(model.origin, model.movesFrom(model.origin)[0] as Move);
     await startWithRaces(run);
@@ -140,6 +142,10 @@ async function walkAll(): Promise<number> {
 
 it("has the views, waiting events and possible steps of real nodes", async () => {
   expect(await walkAll()).toBeGreaterThan(8 * SEEDS.length);
+});
+
+it("orders timers as real nodes do after a start of several steps", async () => {
+  expect(await walkTogether(113)).toBeGreaterThan(5);
 });
 
 describe("XState's actor and system", () => {

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { Explorer } from "../../src/testing/machine-nodes/explorer.js";
 import type { Path } from "../../src/testing/machine-nodes/learned-graph.js";
 import { searchLateRounds } from "../../src/testing/machine-nodes/model/late-rounds.js";
-import { startWithRaces } from "../../src/testing/machine-nodes/model/search-model.js";
+import { type RealStart, startWithRaces } from "../../src/testing/machine-nodes/model/real-start.js";
 import { Visits } from "../../src/testing/machine-nodes/model/visits.js";
 import { resolveSettings } from "../../src/testing/machine-nodes/options.js";
 import { RaceRounds } from "../../src/testing/machine-nodes/race-rounds.js";
@@ -37,8 +37,10 @@ describe.for(Object.entries(ROUND_TREES))("%s", ([, treeOf]) => {
   it("is found by the model, on a path that real nodes can take and the correct tree passes", async () => {
     const { settings, explorer } = prepare(true);
     let path: Path = [];
+    let start!: RealStart;
+    await explorer.probe(async (run) => void (start = await startWithRaces(run)));
     await explorer.probe(async (run) => {
-      const visits = new Visits(run, settings, 1);
+      const visits = new Visits(run, settings, { start, suspectsMax: 1 });
       await searchLateRounds(visits, 60_000);
       path = visits.suspects[0] ?? [];
     });

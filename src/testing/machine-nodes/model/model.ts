@@ -8,6 +8,7 @@ import { type MachineRun, SETTLE_MS } from "../machine-run.js";
 import type { MachineSituation, MachineTestSettings, SentEvent } from "../options.js";
 import { lateMsOf } from "../race-steps.js";
 import { type Move, Moves } from "./moves.js";
+import { type RealStart, withDatesOf } from "./real-start.js";
 import { nodeAt } from "./scope.js";
 import { childrenOf, isDown, isRunning, type Member, type ModelState, type Plan } from "./state.js";
 import { ModelTree } from "./tree.js";
@@ -29,14 +30,16 @@ export class Model {
   readonly #tree: ModelTree;
   readonly #moves: Moves;
   readonly #start: Move;
+  readonly #realStart: RealStart | undefined;
 
-  /** The run has not started, and never does. It lends its node's options. */
-  constructor(run: MachineRun, settings: MachineTestSettings) {
+  /** The run has not started, and never does. It lends its node's options. `realStart` is that of another run. */
+  constructor(run: MachineRun, settings: MachineTestSettings, realStart?: RealStart) {
     const { node, core, clock } = run.tree;
     const tree = new ModelTree(node.path, settings);
     this.origin = { members: {}, calls: [], timers: [], nowMs: clock.wallNow(), downSinceMs: null };
     this.node = nodeAt(tree.draft, node.path);
     this.#tree = tree;
+    this.#realStart = realStart;
     this.#moves = new Moves(tree, lateMsOf(core.options));
     this.#start = { id: () => "start", overtaken: [], take: () => tree.startAll(planOf(run)) };
   }
@@ -61,6 +64,8 @@ export class Model {
     const state = tree.step(overtaken.length === 0 ? from : { ...from, calls: late() }, take);
     const isQuiet = state.calls.every(({ to }) => isDown(state, to));
     if (isQuiet) state.nowMs += SETTLE_MS; // RAC3
+    if (from === this.origin && this.#realStart !== undefined)
+      Object.assign(state, withDatesOf(this.#realStart, state));
     return { state, sent: tree.calls.sent, hasNewSlip: tree.misspeltCount > misspeltCount };
   }
 

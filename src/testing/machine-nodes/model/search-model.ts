@@ -10,12 +10,12 @@ import { InvalidOptionError } from "../../../base/errors.js";
 import { textOf } from "../../../base/mishaps.js";
 import type { Explorer } from "../explorer.js";
 import type { Path } from "../learned-graph.js";
-import type { MachineRun } from "../machine-run.js";
 import type { MachineTestSettings } from "../options.js";
 import type { ModelReport } from "../../../base/node-test-report.js";
 import { searchBreadthFirst } from "./breadth-first.js";
 import { searchLateRounds } from "./late-rounds.js";
-import { Visits } from "./visits.js";
+import { type RealStart, startWithRaces } from "./real-start.js";
+import { type SearchOptions, Visits } from "./visits.js";
 
 const SUSPECTS_MAX = 100;
 /** For each of `maxSteps`, the model's steps so far when each search ends. */
@@ -24,37 +24,30 @@ const NOT_RUN = { steps: 0, states: 0, depth: 0, isComplete: false, unrepeated: 
 
 /** @throws NodeTestError, InvalidOptionError */
 export async function searchModel(explorer: Explorer, settings: MachineTestSettings): Promise<ModelReport> {
-  let start: Path = [];
+  let start: RealStart | undefined;
   await explorer.probe(async (run) => {
-    await startWithRaces(run);
-    start = run.looseIds;
+    start = await startWithRaces(run);
   });
-  if (start.length === 0) return { ...NOT_RUN, gaps: ["the node does not start"] };
+  if (start === undefined) return { ...NOT_RUN, gaps: ["the node does not start"] };
   const first = await searchAndConfirm(explorer, settings, { start, suspectsMax: 1 });
   if (first.unrepeated === 0) return first;
   return await searchAndConfirm(explorer, settings, { start, suspectsMax: SUSPECTS_MAX }); // MSE2
 }
 
-/** Takes the real steps that the model's first move stands for. */
-export async function startWithRaces(run: MachineRun): Promise<void> {
-  await run.take(run.races.begin);
-  for (let [step] = run.steps; step?.kind === "recovery"; [step] = run.steps) await run.take(step);
-}
-
 async function searchAndConfirm(
   explorer: Explorer,
   settings: MachineTestSettings,
-  { start, suspectsMax }: { readonly start: Path; readonly suspectsMax: number },
+  { start, suspectsMax }: SearchOptions,
 ): Promise<ModelReport> {
   let search: { readonly paths: readonly Path[]; readonly report: ModelReport } | undefined;
   const failure = await explorer.probe(async (run) => {
-    const visits = new Visits(run, settings, suspectsMax);
+    const visits = new Visits(run, settings, { start, suspectsMax });
     const report = await visits.withModelDate(() => searchAll(visits, settings.maxSteps ?? 0));
     search = { paths: [...visits.suspects, ...visits.slips], report };
   });
   if (failure?.error instanceof InvalidOptionError) throw failure.error;
   if (failure !== null || search === undefined) return { ...NOT_RUN, gaps: [textOf(failure?.error)] };
-  for (const path of search.paths) await explorer.confirm([...start, ...path]); // MSE1
+  for (const path of search.paths) await explorer.confirm([...start.path, ...path]); // MSE1
   return search.report;
 }
 

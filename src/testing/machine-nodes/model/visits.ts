@@ -14,6 +14,7 @@ import type { MachineRun } from "../machine-run.js";
 import type { MachineTestSettings, SentEvent } from "../options.js";
 import { Model } from "./model.js";
 import type { Move } from "./moves.js";
+import type { RealStart } from "./real-start.js";
 import { StateKeys } from "./state-keys.js";
 import { ModelGap, type ModelState } from "./state.js";
 import { restoreOutside, type SavedOutside, saveOutside } from "./value-text.js";
@@ -43,6 +44,11 @@ export interface Visit {
   readonly depth: number;
 }
 
+export interface SearchOptions {
+  readonly start: RealStart;
+  readonly suspectsMax: number;
+}
+
 export class Visits {
   readonly origin: Visit;
   /** The loose ids of each suspect's steps after the start. */
@@ -64,7 +70,7 @@ export class Visits {
   readonly #countsOfMessages = new Map<string, number>();
 
   /** The run has not started. Its `create` has reset the outside state. @throws InvalidOptionError */
-  constructor(run: MachineRun, settings: MachineTestSettings, suspectsMax: number) {
+  constructor(run: MachineRun, settings: MachineTestSettings, { start, suspectsMax }: SearchOptions) {
     const outside = settings.outside?.();
     if (typeof outside !== "object" || outside === null)
       throw new InvalidOptionError("outside", outside, "an object, or a function that returns one");
@@ -72,7 +78,7 @@ export class Visits {
     this.#run = run;
     this.#settings = settings;
     this.#suspectsMax = suspectsMax;
-    this.#model = new Model(run, settings);
+    this.#model = new Model(run, settings, start);
     this.origin = { state: this.#model.origin, outside: saveOutside(outside), trail: null, depth: 0 };
     if (settings.documents.length > 0) this.gaps.add("the model sends no documents");
   }
