@@ -6,7 +6,8 @@ import type { AnyEventObject } from "xstate";
 import { runDetached } from "../../base/async-context.js";
 import { sleep } from "../../base/async/sleep.js";
 import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
-import { DroppedEvents } from "../../tree/node/machine/events/dropped-events.js";
+import { DroppedEvents } from "../../tree/node/events/dropped-events.js";
+import { typeOf } from "../../tree/protocol/post.js";
 import { copyOfEvent } from "../../tree/node/machine/events/event-copy.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { runtimeOf } from "../../tree/node/runtime-of.js";
@@ -70,7 +71,7 @@ class LiveOutbox {
     };
     const drop = (error: unknown): void => {
       const wasApplied = OF_THE_VIEW.has(codeOf(error)) && propertyOf(error, "outcome") === "unknown";
-      if (!wasApplied) this.#dropped.add(`${kind}/${id}`, [{ event, actor: sender }], textOf(error));
+      if (!wasApplied) this.#dropped.note({ target: `${kind}/${id}`, type: typeOf(event), count: 1, why: textOf(error), sender });
     };
     this.#inFlight.add(runDetached(deliver).catch(drop));
   }

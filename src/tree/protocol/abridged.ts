@@ -4,7 +4,7 @@
  * waits for an answer gets one.
  */
 import { isUp } from "./layouts.js";
-import { type CommandRun, type Message, type StatusCall, STATUSES, type StatusRequest } from "./messages.js";
+import { type CommandRun, type EventMessage, type Message, type StatusCall, STATUSES, type StatusRequest } from "./messages.js";
 import { UNDEFINED_PAYLOAD } from "./payload.js";
 
 const FAILED = STATUSES.indexOf("failed");
@@ -27,6 +27,9 @@ export function abridged(message: Message): Message {
     case "status.request":
     case "status.call":
       return message.name === "" ? nothing(message) : withoutContent(message);
+    case "command.event":
+    case "status.event":
+      return message.input.length === 0 ? nothing(message) : withoutEvents(message);
     case "complete.command":
       return { kind: "error.command", seq, commandId: message.commandId, ...failure, ...nothingMore };
     case "error.command":
@@ -61,6 +64,13 @@ function withoutContent(call: CommandRun | StatusRequest | StatusCall): Message 
       return { kind, commandId, target, idempotent, minSyncVersion: 0, ...short };
     }
   }
+}
+
+/** Its receiver reports the events as dropped. */
+function withoutEvents(message: EventMessage): Message {
+  const { kind, seq, number, path, from, count, waitMs, restarts, isForPool, isReturned } = message;
+  const empty = { input: UNDEFINED_PAYLOAD, senders: UNDEFINED_PAYLOAD, minSyncVersion: 0, meta: null };
+  return { kind, seq, number, path, from, count, waitMs, restarts, isForPool, isReturned, ...empty };
 }
 
 /** Takes the place of a message, and asks no more than to be acknowledged. */

@@ -63,6 +63,11 @@ export function pathBelow(ancestor: string, path: string): string | null {
 
 const DOT = ".".charCodeAt(0);
 
+/** Whether the path is the ancestor's, or below it. */
+export function isWithin(ancestor: string, path: string): boolean {
+  return path.startsWith(ancestor) && (path.length === ancestor.length || path.charCodeAt(ancestor.length) === DOT);
+}
+
 /** The last token. */
 export function lastToken(path: string): string {
   let start = path.length;

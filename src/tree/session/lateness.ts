@@ -7,6 +7,7 @@
  */
 import type { CommandRun, Message, StatusCall, StatusRequest, UnknownMessage } from "../protocol/messages.js";
 import { isPart } from "../protocol/parts.js";
+import { isEvents } from "../protocol/post.js";
 
 /** So long the fastest frame counts; twice as long at most, but for the first frame after a silence. */
 const FASTEST_COUNTS_MS = 2_000;
@@ -47,7 +48,7 @@ export function isCall(message: Message | UnknownMessage): message is CommandRun
 
 /** Whether the message says how much time is left, which would be wrong if it were sent late. */
 export function isTimed(message: Message): boolean {
-  return isCall(message) || isPart(message);
+  return isCall(message) || isPart(message) || isEvents(message);
 }
 
 /**
@@ -57,6 +58,8 @@ export function isTimed(message: Message): boolean {
 export function delayed(message: Message | UnknownMessage, lateMs: number): Message | UnknownMessage {
   if (lateMs === 0) return message;
   if (isPart(message)) return { ...message, ageMs: message.ageMs + lateMs };
+  if (isEvents(message) && Object.hasOwn(message, "waitMs"))
+    return { ...message, waitMs: Math.max(0, message.waitMs - lateMs) };
   if (!isCall(message) || !Object.hasOwn(message, "deadlineMs")) return message;
   return { ...message, deadlineMs: Math.max(0, message.deadlineMs - lateMs) };
 }

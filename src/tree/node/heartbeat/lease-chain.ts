@@ -32,6 +32,11 @@ export interface LeaseChainPort {
   readonly work: { resume(): void };
 }
 
+/** A call or a post. Only its sender matters. */
+export interface Sent {
+  readonly origin: { readonly caller: string | null } | null;
+}
+
 /** The calls of so many unconfirmed stalls in a row may wait to be relayed. */
 const STALLS_MAX = 4;
 
@@ -59,7 +64,7 @@ export class LeaseChain {
   }
 
   /** Returns whether this call's handler may start now. If not, the node's work is resumed later. */
-  permits(call: Call, nowMs: number): boolean {
+  permits(call: Sent, nowMs: number): boolean {
     this.#noteStallOfHead(nowMs);
     const { lease } = this.#head;
     if (lease.state === "valid" && !lease.isCutOff) return true;
@@ -78,7 +83,7 @@ export class LeaseChain {
   }
 
   /** Returns whether a command of the parent may be relayed to this child now (LSC5). If not, use `whenResumed`. */
-  permitsRelay(call: Call, child: { readonly id: string; readonly boot: string }): boolean {
+  permitsRelay(call: Sent, child: { readonly id: string; readonly boot: string }): boolean {
     const { core, owned } = this.#node;
     if (!owned.has(child.id)) return true;
     this.#noteStallOfHead(core.now());
@@ -146,7 +151,7 @@ export class LeaseChain {
     return this.#parent !== null && this.#parent.#isInReplica;
   }
 
-  #callerOf({ origin }: Call): Caller {
+  #callerOf({ origin }: Sent): Caller {
     const { core } = this.#node;
     const path = origin === null ? core.commander : origin.caller;
     if (path === core.path) return "self";

@@ -2,7 +2,7 @@
  * Delivers the changes of the children's runs to the invocations of `nodeChildren` in a node's machine.
  *
  * CHN1. A run's end is never merged with other news. Of its other news only the latest waits, so a busy machine gets fewer.
- * CHN2. A run is announced before its first event, and its end waits until its last event has been answered.
+ * CHN2. A run is announced before its first event, and its end waits until its last event has been taken.
  * CHN3. The machine gets the news in slices, and never during a change of the tree.
  * CHN4. An invocation begins with the children that run. It also gets the end of a declared child that has finished
  *       or failed to start while nothing listened, because that can happen before its parent's machine starts.
@@ -61,7 +61,6 @@ export class ChildNews implements ChildRunsPort {
   /** What a new invocation begins with, by id: one event, or a `done` and the failure of the next start. */
   readonly #current = new Map<string, readonly ChildEvent[]>();
   readonly #failedStarts: FailedStarts;
-  readonly #runs: ChildRuns;
 
   /** A child that the machine has taken off its list `isUnlisted`, and needs no `leaving`. */
   constructor(runtime: NodeRuntime, isUnlisted: (id: string) => boolean) {
@@ -74,7 +73,7 @@ export class ChildNews implements ChildRunsPort {
       const event = this.#failedStarts.decided(decision);
       if (event !== null) this.#add({ run: null, event });
     });
-    const runs = (this.#runs = new ChildRuns(this));
+    const runs = new ChildRuns(this);
     runtime.followChildren(runs);
     for (const link of runtime.children.all()) {
       for (const each of link.pool?.memberLinks ?? [link]) runs.review(each as ChildLink);
@@ -119,11 +118,6 @@ export class ChildNews implements ChildRunsPort {
   removed(id: string): void {
     const event = this.#current.get(id)?.at(-1);
     if (event !== undefined && isEnd(event)) this.#current.delete(id);
-  }
-
-  /** Keeps back the end of the run at this path, whose call is open (CHN2). Returns the function that releases it. */
-  holdEndOf(path: string): (() => void) | undefined {
-    return this.#runs.hold(pathBelow(this.path, path) ?? "");
   }
 
   /** Call it before the machine gets an event from the node at this path (CHN2). */
@@ -222,5 +216,5 @@ function isEnd(event: ChildEvent): boolean {
 }
 
 function isDue(news: News | undefined): news is News {
-  return news !== undefined && (!isEnd(news.event) || (news.run?.openCalls ?? 0) === 0); // CHN2
+  return news !== undefined && (!isEnd(news.event) || (news.run?.openPosts ?? 0) === 0); // CHN2
 }

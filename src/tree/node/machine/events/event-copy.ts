@@ -9,9 +9,9 @@ import type { NodeCore } from "../../core/core.js";
 const SMALL_EVENT_BYTES = 512;
 
 /** A copy of an event. A large one waits encoded, because its objects can take sixty times as much memory. */
-export type KeptEvent = AnyEventObject | Uint8Array;
+type KeptEvent = AnyEventObject | Uint8Array;
 
-export function eventOf({ event }: { readonly event: KeptEvent }): AnyEventObject {
+function eventOf({ event }: { readonly event: KeptEvent }): AnyEventObject {
   return event instanceof Uint8Array ? (decodePayload(event, "event") as AnyEventObject) : event;
 }
 

@@ -30,8 +30,8 @@ export class Waiters {
     for (const wake of waiters) wake();
   }
 
-  /** Calls back once: at `wake`, after `waitMs`, or at the node's end. */
-  wait(core: NodeCore, waitMs: number, callback: () => void): void {
+  /** Calls back once: at `wake`, after `waitMs`, or at the node's end. Returns the function that cancels it. */
+  wait(core: NodeCore, waitMs: number, callback: () => void): () => void {
     const waiters = (this.#waiters ??= new Set());
     const wake = (): void => {
       cancelTimer();
@@ -39,6 +39,10 @@ export class Waiters {
     };
     const cancelTimer = core.wait(wake, waitMs);
     waiters.add(wake);
+    return () => {
+      cancelTimer();
+      waiters.delete(wake);
+    };
   }
 }
 
@@ -51,8 +55,8 @@ export class Addressee extends Waiters {
   plan: unknown = null;
   /** A link without a session, in which calls wait while it is `next`. */
   mailbox: ChildLink | null = null;
-  /** The events that wait for it or for its descendants. */
-  eventCount = 0;
+  /** The posts that wait for it or for its descendants. */
+  postCount = 0;
 
   constructor(entry: ListedChild) {
     super();

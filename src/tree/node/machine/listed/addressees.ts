@@ -82,7 +82,7 @@ export class Addressees {
     const { id } = child;
     child.phase = "stopping";
     const takesEvents = (): boolean => this.isOwnedByList(id) && children.get(id)?.hasFinished !== true;
-    const mayStop = (): boolean => child.eventCount === 0 || !takesEvents();
+    const mayStop = (): boolean => child.postCount === 0 || !takesEvents();
     if (this.isUnstarted(child)) rejectWaitingCalls(this.#runtime, children.get(id));
     else if (!mayStop()) await waitUntil(core, mayStop, core.now() + LAST_EVENTS_MS); // LCH3
     if (this.isOwnedByList(id)) await owned.supervision.terminate(id);

@@ -1,0 +1,89 @@
+/**
+ * Reports the events that did not reach their targets, in the log and as incidents: the first at once, and later ones
+ * together, once a minute.
+ */
+import { pathBelow } from "../../protocol/path.js";
+import type { Loss, LossLog } from "../../protocol/post.js";
+import type { OperatedNode } from "../operating/operated-node.js";
+
+const INTERVAL_MS = 60_000;
+
+interface Drops {
+  /** The line names its sender, target, type and reason. */
+  readonly latest: Loss;
+  readonly count: number;
+  /** Of those, the events that may have arrived. */
+  readonly unknownCount: number;
+  readonly isLowerBound: boolean;
+  readonly level: "info" | "warn";
+}
+
+type DroppingNode = Pick<OperatedNode, "core" | "needIncidents">;
+
+export class DroppedEvents implements LossLog {
+  readonly #node: DroppingNode;
+  readonly #isExpected: (loss: Loss) => boolean;
+  #unlogged: Drops | null = null;
+  #isQuiet = false;
+
+  /** A loss that `isExpected` is no reason for a warning. */
+  constructor(node: DroppingNode, isExpected: (loss: Loss) => boolean) {
+    this.#node = node;
+    this.#isExpected = isExpected;
+  }
+
+  get isOpen(): boolean {
+    return !this.#node.core.isOver;
+  }
+
+  note(loss: Loss): void {
+    const former = this.#unlogged;
+    const level = this.#isExpected(loss) ? (former?.level ?? "info") : "warn";
+    // A warning must show a loss that is the reason for it, and as much of it as is known.
+    const isWeaker = former !== null && (loss.count === 0 || (level === "warn" && this.#isExpected(loss)));
+    this.#unlogged = {
+      latest: isWeaker ? former.latest : loss,
+      count: (former?.count ?? 0) + loss.count,
+      unknownCount: (former?.unknownCount ?? 0) + (loss.isUnknown === true ? loss.count : 0),
+      isLowerBound: former?.isLowerBound === true || loss.isLowerBound === true,
+      level,
+    };
+    if (!this.#isQuiet) this.#log();
+  }
+
+  #log(): void {
+    const drops = this.#unlogged;
+    const { log, path, isOver } = this.#node.core;
+    this.#unlogged = null;
+    this.#isQuiet = drops !== null && !isOver;
+    if (drops === null) return;
+    const { count, unknownCount, isLowerBound, level } = drops;
+    const { sender = path, target, type } = drops.latest;
+    const doubts = { ...(unknownCount > 0 && { unknownCount }), ...(isLowerBound && { isLowerBound }) };
+    const fields = { event: "machine.dropped", path, target, type, count, ...doubts };
+    const message = messageOf(drops, path);
+    if (level === "warn") log.warn(fields, message);
+    else log.info(fields, message);
+    if (level === "warn") noteDrop(this.#node, sender, message);
+    if (!isOver) this.#node.core.wait(() => this.#log(), INTERVAL_MS);
+  }
+}
+
+function messageOf({ latest, count, unknownCount, isLowerBound }: Drops, path: string): string {
+  const { sender = path, target, type, why } = latest;
+  if (count === 0) return `events on their way through ${target} may be lost, and their number is not known: ${why}`;
+  const what = `${type || "an event"}${sender === path || sender.includes("/") ? "" : ` of ${sender}`}`;
+  const others = count === 1 ? "" : ` (and ${count - 1} more)`;
+  const unknown = count === 1 ? "it" : unknownCount === count ? "they" : `${unknownCount} of them`;
+  const doubt = unknownCount === 0 ? "" : `; ${unknown} may have arrived`;
+  const rest = isLowerBound ? "; an unknown number of further events may be lost" : "";
+  return `dropped ${what} for ${target}${others}: ${why}${doubt}${rest}`;
+}
+
+/** The incident is filed under the sending node. For an actor, that is its host, and the text names the actor. */
+export function noteDrop(node: DroppingNode, sender: string, message: string): void {
+  const { path } = node.core;
+  const isActor = sender.includes("/");
+  const isBelow = !isActor && pathBelow(path, sender) !== null;
+  node.needIncidents().note("drop", isBelow ? sender : path, isActor ? `${sender} ${message}` : message);
+}

@@ -1,0 +1,259 @@
+/**
+ * Moves a post through the tree. No hop answers. Each node applies its rules and hands the post on: by a function call
+ * within the thread, and otherwise as one sequenced message.
+ *
+ * EVR1. A post goes as far as it can at once. A hindrance is returned to the node that has the post: its sender, or the
+ *       node at which it came into this thread. That node keeps it in a lane.
+ * EVR2. No post overtakes a lane of its sender and target, nor what its session has carried before.
+ * EVR3. A post for a node that the tree does not know, or that a rule forbids, is dropped at once.
+ * EVR4. A child gets a document before the events that were sent after it.
+ */
+import { CLIENTS_ID } from "../../protocol/client-path.js";
+import { ALIAS, MACHINE_SEND, MISSED } from "../../protocol/machine-events.js";
+import type { EventMessage } from "../../protocol/messages.js";
+import { isWithin, lastToken } from "../../protocol/path.js";
+import type { Hindrance, Post } from "../../protocol/post.js";
+import { noChild } from "../../calls/call.js";
+import type { Channel } from "../../session/channel.js";
+import { nodesWithBoot } from "../../transport/thread-nodes.js";
+import { orderCall } from "../children/call-order.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { LineEnd } from "../core/line-end.js";
+import type { Uplink } from "../parent/uplink.js";
+import type { PoolRuntime } from "../pool-runtime.js";
+import { isFromAbove, refusalBy } from "../routing/authorization.js";
+import { confineEvents } from "../routing/confinement.js";
+import type { NodeRuntime } from "../runtime.js";
+import { returnsToReplica } from "./aliased-events.js";
+import type { EventLine } from "./event-line.js";
+import { OutgoingEvents } from "./event-message.js";
+import { dropPosts, isNotice, logNotice } from "./losses.js";
+
+const AS_CALL = { name: MACHINE_SEND, minSyncVersion: 0 };
+const FROM_ENDED_RUN = "the machine that sent it has crashed, and its parent knows that";
+
+/** A post's stay at one node. */
+export interface Passage {
+  /** Lets the node's machine learn of the sender's end, which must follow its events. */
+  release: (() => void) | undefined;
+}
+
+/** Applies the node's rules to a post from this child, or from the parent. Returns false if the post was dropped. */
+export function admit(node: NodeRuntime, link: ChildLink | null, post: Post, passage: Passage): boolean {
+  const { core, childRuns } = node;
+  if (core.options.confine !== null || core.options.authorize !== null) {
+    const why = (link && confineEvents(core, link, post)) ?? whyUnauthorized(node, link, post);
+    if (why !== null) return Boolean(refuse(node, post, why, "forbidden")); // EVR3
+  }
+  if (link === null || childRuns === null || post.path !== childRuns.path || post.from !== link.path) return true;
+  if (isNotice(post)) return true;
+  passage.release = childRuns.admit(link, post.restarts);
+  if (passage.release === undefined) dropPosts(node, [post], { why: FROM_ENDED_RUN });
+  return passage.release !== undefined;
+}
+
+function whyUnauthorized(node: NodeRuntime, link: ChildLink | null, post: Post): string | null {
+  const { core, work } = node;
+  const { from: caller, path } = post;
+  // These reach no machine, or pass the rules again before they do.
+  if (isNotice(post) || post.meta?.[MISSED] !== undefined) return null;
+  // A pool has the rule of its owner, which has been asked. An alias is authorized by the path to which it resolves.
+  const isExempt =
+    link === null ? isFromAbove(core, caller) || (node.isPool && path === core.path) : work.isAlias(path, MACHINE_SEND);
+  return isExempt ? null : (refusalBy(core, { caller, path, name: MACHINE_SEND })?.message ?? null);
+}
+
+function refuse(node: NodeRuntime, post: Post, why: string, cause: "forbidden" | "missing"): undefined {
+  if (post.meta?.[ALIAS] !== undefined && returnsToReplica(node, post, why, cause)) return undefined;
+  return dropPosts(node, [post], { why, isOfStop: cause === "missing" && node.core.isLeaving });
+}
+
+/** Moves a post on that is in no lane of this node. */
+export function passOn(node: NodeRuntime, post: Post): Hindrance | undefined {
+  return node.events?.laneOf(post)?.behind ?? route(node, post); // EVR2
+}
+
+/** Moves a post on from this node. Returns nothing if the post has gone on, or was dropped (EVR1). */
+export function route(node: NodeRuntime, post: Post): Hindrance | undefined {
+  const { core, work } = node;
+  const { path } = post;
+  if (path === core.path) return arrive(node, post);
+  if (isWithin(core.path, path)) return toChild(node, post);
+  const isAlias = work.aliases !== null && post.meta?.[ALIAS] === undefined && work.isAlias(path, MACHINE_SEND);
+  return isAlias && !isNotice(post) ? node.needEvents().aliased.send(post) : toParent(node, post);
+}
+
+export function toParent(node: NodeRuntime, post: Post): Hindrance | undefined {
+  const { core, uplink } = node;
+  if (uplink === null)
+    return refuse(node, post, `${post.path} is not in the tree of ${core.path}: paths begin with its root`, "missing");
+  const isLate = node.phase === "leaving" && post.from !== core.path && post.acceptedBy !== node;
+  if (isLate || node.hasLeftLines) return stopping(node);
+  return hop(node, uplink, null, post);
+}
+
+function toChild(node: NodeRuntime, post: Post): Hindrance | undefined {
+  const { core } = node;
+  const { path, from } = post;
+  if (post.meta?.[ALIAS] !== undefined && node.work.aliases !== null && node.needEvents().aliased.misses(post)) return;
+  const isFromOutside = !isWithin(core.path, from);
+  if (node.hasLeftLines) return stopping(node);
+  const refusal = isFromOutside && post.acceptedBy !== node ? notWorking(node) : undefined;
+  if (refusal !== undefined) return refusal;
+  const dot = path.indexOf(".", core.path.length + 1);
+  const id = path.slice(core.path.length + 1, dot === -1 ? undefined : dot);
+  if (id === CLIENTS_ID) return refuse(node, post, "that node runs no machine", "forbidden");
+  const listed = from === core.path ? "present" : (core.listing?.stateFor(post, id) ?? "present");
+  if (listed === "gone") return refuse(node, post, `the child ${id} that it was sent to is no longer listed`, "missing");
+  if (listed === "coming") return { kind: core.isLeaving ? "absent" : "busy", why: "the child has not started yet" };
+  const link = node.children.get(id);
+  if (link === undefined) return refuse(node, post, noChild(id, core.whyNoChildJoins).message, "missing"); // EVR3
+  if (link.isAwaited) node.owned.hurry(id, from === core.path ? "event" : "call");
+  if (link.isOpen && node.isWithdrawn) return { kind: "absent", why: node.notReady().message };
+  if (!link.isLocal) {
+    // A replica that has given up its singleton must get the post, to send it back.
+    if (link.refuses(dot === -1 ? "" : path) && link.isOpen && post.meta?.[ALIAS] === undefined)
+      return { kind: "absent", why: `${link.path} takes no new events: it is stopping, or drains`, isOfStop: true };
+    if (isFromOutside && !node.leaseChain.permitsRelay(post, link)) return awaitLease(node); // LSC5
+  }
+  return hop(node, link, link, post);
+}
+
+function arrive(node: NodeRuntime, post: Post): Hindrance | undefined {
+  const { core } = node;
+  if (post.meta !== null && isNotice(post)) return logNotice(node, post);
+  if (post.meta?.[MISSED] !== undefined) return node.needEvents().aliased.cameBack(post);
+  if (node.isPool) return toMember(node as PoolRuntime, post);
+  if (core.machine === null) return refuse(node, post, "that node runs no machine", "forbidden");
+  if (post.acceptedBy !== node || node.phase !== "stopping") {
+    const refusal = notWorking(node);
+    if (refusal !== undefined) return refusal;
+    // A pool chooses no member that drains, and has no other use for the posts that were on their way.
+    const isNew = post.acceptedBy !== node && !post.isForPool;
+    if (isNew && node.work.isDraining) return { kind: "absent", why: `${core.path} drains`, isOfStop: true };
+  }
+  return node.mayStart(post, core.now()) ? core.machine.takePost(post) : awaitLease(node);
+}
+
+/** Members get the posts in turn. One that is hindered is left out, and gets its turn again. */
+function toMember(pool: PoolRuntime, post: Post): Hindrance | undefined {
+  const { path } = post;
+  if (pool.hasLeftLines) return stopping(pool);
+  const events = pool.needEvents();
+  const last = events.lastMember;
+  let hindrance: Hindrance | undefined;
+  for (const link of pool.membersInTurn()) {
+    if (last !== null && last !== link && (last.events as EventLine | null)?.mayReturn(last.path) === true)
+      return { kind: "busy", why: `${last.path} has yet to take earlier events` };
+    Object.assign(post, { path: link.path, isForPool: true });
+    const { count } = post;
+    const met = hop(pool, link, link, post);
+    if (pool.pool.options.serving === "one") events.lastMember = link;
+    if (met === undefined) return undefined;
+    Object.assign(post, { path, isForPool: false });
+    hindrance ??= met;
+    if (post.count < count) return met;
+  }
+  const why = `the pool ${path} has no member that is ready`;
+  return hindrance ?? { kind: pool.core.isLeaving ? "absent" : "silent", why, isOfStop: pool.core.isLeaving };
+}
+
+/** Hands a post to a child, or with a null `link` to the parent. */
+function hop(node: NodeRuntime, end: ChildLink | Uplink, link: ChildLink | null, post: Post): Hindrance | undefined {
+  if (end.channel === null || link?.isAttached === false) return awaitSession(node, end, link);
+  link?.sendDueDocument?.();
+  const version = link === null ? 0 : orderCall(node.children, link, AS_CALL); // EVR4
+  const delivery = end.isLocal ? end.deliverPending() : "cannot"; // EVR2
+  if (delivery === "later") return awaitTurn(node);
+  const { channel } = end;
+  if (channel === null) return awaitSession(node, end, link);
+  const peer = delivery === "done" ? peerOf(node, end, channel, link === null) : null;
+  if (peer !== null) return hopWithinThread(node, peer, post, version);
+  if (!channel.isFullPeer) return refuse(node, post, "that node runs no machine", "forbidden");
+  const events = node.needEvents();
+  const line = events.lineOf(end);
+  const hindrance = line.hindranceFor(post.path);
+  if (hindrance !== undefined) return hindrance;
+  if (events.awaitsPredecessor(line, post.path)) return { kind: "busy", why: `${line.peer} is being replaced` };
+  line.send(post, version);
+  post.hasLeftThread = true;
+  return undefined;
+}
+
+interface Peer {
+  readonly node: NodeRuntime;
+  /** Its end of the session; null if that is its uplink. */
+  readonly link: ChildLink | null;
+}
+
+/** Returns null unless the other end of the session is a node with our clock. */
+function peerOf({ core }: NodeRuntime, end: LineEnd, { session }: Channel, isParent: boolean): Peer | null {
+  const node = nodesWithBoot(core, end.peerBoot).findLast(({ path }) => path === end.peerPath)?.owner as
+    NodeRuntime | null | undefined;
+  if (!node) return null;
+  const link = isParent ? node.children.linkWithSession(lastToken(core.path), session) : null;
+  if (link === undefined || (link === null && node.uplink?.channel?.session !== session)) return null;
+  return { node, link };
+}
+
+function hopWithinThread(from: NodeRuntime, { node, link }: Peer, post: Post, version: number): Hindrance | undefined {
+  if (from.core.tap !== null || node.core.tap !== null) show(from, node, post, link === null ? "down" : "up");
+  const lacksDocument = version === 0 ? undefined : awaitDocument(node, version);
+  if (lacksDocument !== undefined) return lacksDocument;
+  const passage: Passage = { release: undefined };
+  if (!admit(node, link, post, passage)) return undefined;
+  try {
+    return passOn(node, post);
+  } finally {
+    passage.release?.();
+  }
+}
+
+/** Shows a hop within the thread as the message that it would be between threads. */
+function show({ core }: NodeRuntime, { core: to }: NodeRuntime, post: Post, direction: "down" | "up"): void {
+  if (post.shownFor?.has(to.path) === true) return;
+  (post.shownFor ??= new Set()).add(to.path);
+  const messages = [new OutgoingEvents(core, direction, post, 0) as EventMessage];
+  core.tap?.carried(core.path, to.path, messages);
+  to.tap?.carried(core.path, to.path, messages);
+}
+
+// Hindrances
+
+function stopping({ core }: NodeRuntime): Hindrance {
+  return { kind: "absent", why: `${core.path} is stopping`, isOfStop: true };
+}
+
+function notWorking(node: NodeRuntime): Hindrance | undefined {
+  const refusal = node.refusal();
+  return refusal === null ? undefined : { kind: "absent", why: refusal.message, isOfStop: node.phase !== "running" };
+}
+
+function awaitSession(node: NodeRuntime, end: LineEnd, link: ChildLink | null): Hindrance {
+  const { isLeaving } = node.core;
+  const whenOver = node.needEvents().whenOpened(end.peerPath);
+  if (link === null) return { kind: "silent", why: end.absence, whenOver };
+  const isComing = !isLeaving && (link.isAwaited || link.state === "opening");
+  const isOfStop = isLeaving && (link.state === "left" || link.isAwaited);
+  return { kind: isComing ? "busy" : "absent", why: link.absence, isOfStop, whenOver };
+}
+
+function awaitTurn({ core }: NodeRuntime): Hindrance {
+  return { kind: "busy", why: "earlier messages come first", whenOver: (wake) => core.options.clock.defer(wake) };
+}
+
+/** A process that keeps stalling is confirmed only for a moment, which a timer would miss. */
+function awaitLease({ core, leaseChain }: NodeRuntime): Hindrance {
+  const why = `the process of ${core.path} has not heard from its parent`;
+  return { kind: "silent", why, whenOver: (wake) => leaseChain.whenResumed(wake) };
+}
+
+/** Returns nothing if the node has this version of its parent's document (EVR4). */
+export function awaitDocument({ work, uplink }: NodeRuntime, version: number): Hindrance | undefined {
+  const { synchronizer } = work;
+  const { receivedVersion } = synchronizer;
+  if (version <= receivedVersion) return undefined;
+  if (synchronizer.waitingCount === 0) uplink?.send({ kind: "status.syncRequest", seq: 0, version: receivedVersion });
+  const whenOver = (wake: () => void): (() => void) => synchronizer.whenReceived(version, wake);
+  return { kind: "busy", why: "the parent's document has not arrived", whenOver };
+}
