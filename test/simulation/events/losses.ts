@@ -1,0 +1,66 @@
+/** Decides whether the rules allow the loss of an event. Each function below is one of the four reasons that they accept. */
+import { clearMsOf, type Obstacle, obstaclesDuring, type Route } from "./routes.js";
+import { type EventRule, HOP_MARGIN_MS, IN_FLIGHT_MS } from "./rules.js";
+import type { Life, SentEvent } from "./truth.js";
+
+export interface Loss {
+  readonly event: SentEvent;
+  readonly route: Route;
+  /** When its wait was over. */
+  readonly deadlineMs: number;
+  /** When a later event of its sender for its target was first applied; infinite if none was. */
+  readonly overtakenMs: number;
+}
+
+/** Returns the rule that the loss breaks, or null if the rules allow it. */
+export function ruleBrokenBy(loss: Loss): EventRule | null {
+  const { event, route } = loss;
+  if (hasWaitedInVain(loss) || hasDiedWithSender(loss) || wasLeftBySender(loss)) return null;
+  if (route.lives.some((life) => hasDiedWith(life, loss))) return null;
+  const met = [event.sender, ...route.lives].filter((life) => meetsEndOf(life, loss));
+  const last = met.toSorted((one, other) => one.endMs - other.endMs).at(-1);
+  if (last === undefined) return "no-loss";
+  return last.end === "stopped" ? "stop-loses-nothing" : "kill-loses-little";
+}
+
+/** The route was never clear during its wait. A later event that arrived in that time proves the opposite, except at a pool. */
+function hasWaitedInVain({ event, route, deadlineMs, overtakenMs }: Loss): boolean {
+  if (!route.isToPool && overtakenMs < deadlineMs - route.hops * HOP_MARGIN_MS) return false;
+  return clearMsOf(route.obstacles.filter(blocks), event.atMs) >= deadlineMs;
+}
+
+/** It may still have been in its sender when that ended abruptly. */
+function hasDiedWithSender(loss: Loss): boolean {
+  const { sender } = loss.event;
+  return sender.end !== "stopped" && mayBeUndeliveredAt(sender.endMs, loss);
+}
+
+/** Its sender stopped, and could get no acknowledgement. A line that is only slow does not prevent one. */
+function wasLeftBySender(loss: Loss): boolean {
+  const { leavingMs, endMs } = loss.event.sender;
+  return mayBeUndeliveredAt(leavingMs, loss) && obstaclesDuring(loss.route.obstacles, leavingMs, endMs).some(blocks);
+}
+
+/**
+ * It may have been in a relay or receiver that ended abruptly, or was sent before that end could be noticed. A stop that
+ * the neighbours cannot hear of is as abrupt for them as a kill.
+ */
+function hasDiedWith({ end, leavingMs, endMs }: Life, loss: Loss): boolean {
+  const ofLines = loss.route.obstacles.filter(({ kind }) => kind !== "absence" && kind !== "slowReceiver");
+  if (end === "stopped" && !obstaclesDuring(ofLines, leavingMs, endMs).some(blocks)) return false;
+  return mayBeUndeliveredAt(leavingMs, loss) && loss.event.atMs <= clearMsOf(ofLines, endMs) + IN_FLIGHT_MS;
+}
+
+function mayBeUndeliveredAt(atMs: number, { event, route }: Loss): boolean {
+  return atMs < Infinity && atMs <= clearMsOf(route.obstacles, event.atMs) + IN_FLIGHT_MS;
+}
+
+function blocks({ kind }: Obstacle): boolean {
+  return kind !== "slowLine";
+}
+
+/** Only chooses the name of the broken rule: the life ended while the event waited, or one wait before it was sent. */
+function meetsEndOf({ leavingMs, endMs }: Life, loss: Loss): boolean {
+  const { event, deadlineMs } = loss;
+  return mayBeUndeliveredAt(leavingMs, loss) && event.atMs - endMs < deadlineMs - event.atMs;
+}
