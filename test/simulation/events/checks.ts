@@ -1,6 +1,6 @@
 /** Holds the truth of a run against the rules. */
 import { logViolations } from "./log-checks.js";
-import { type Loss, ruleBrokenBy } from "./losses.js";
+import { type Loss, violationBy } from "./losses.js";
 import { type Route, Routes } from "./routes.js";
 import { HOP_MARGIN_MS, UNNOTICED_STALL_MS, type Violation } from "./rules.js";
 import { describeEvent, type Life, type SentEvent, type Truth } from "./truth.js";
@@ -13,7 +13,7 @@ export function violationsOf(truth: Truth): Violation[] {
     ...doubles(truth),
     ...reorders(truth, routes),
     ...lateEvents(truth, routes),
-    ...forbiddenLosses(losses),
+    ...losses.flatMap((loss) => violationBy(loss) ?? []),
     ...logViolations(truth, losses),
   ];
   return violations.toSorted((one, other) => one.atMs - other.atMs);
@@ -25,7 +25,8 @@ function* doubles({ sent, applications }: Truth): Iterable<Violation> {
     const event = sent[id] as SentEvent;
     const isWrong = applied.has(id) || receiver.place !== event.target;
     const how = applied.has(id) ? "again " : "";
-    if (isWrong) yield { rule: "at-most-once", atMs, what: `${describeEvent(event)}, is applied ${how}by ${receiver.path}` };
+    if (isWrong)
+      yield { rule: "at-most-once", atMs, what: `${describeEvent(event)}, is applied ${how}by ${receiver.path}` };
     applied.add(id);
   }
 }
@@ -36,7 +37,8 @@ function* reorders({ sent, applications }: Truth, routes: Routes): Iterable<Viol
     const event = sent[id] as SentEvent;
     const destination = routes.of(event).isToPool ? receiver.path : event.target;
     const latestId = latest.get(event.sender, destination) ?? -1;
-    if (id < latestId) yield { rule: "in-order", atMs, what: `${describeEvent(event)}, is applied after event ${latestId}` };
+    if (id < latestId)
+      yield { rule: "in-order", atMs, what: `${describeEvent(event)}, is applied after event ${latestId}` };
     else latest.set(event.sender, destination, id);
   }
 }
@@ -47,7 +49,8 @@ function* lateEvents({ sent, applications, commandTimeoutMs }: Truth, routes: Ro
     const route = routes.of(event);
     const ageMs = Math.round(atMs - event.atMs);
     const ageMaxMs = commandTimeoutMs + route.hops * HOP_MARGIN_MS + unnoticedMsOf(route, event.atMs, atMs);
-    if (ageMs > ageMaxMs) yield { rule: "bounded-wait", atMs, what: `${describeEvent(event)}, is applied after ${ageMs} ms` };
+    if (ageMs > ageMaxMs)
+      yield { rule: "bounded-wait", atMs, what: `${describeEvent(event)}, is applied after ${ageMs} ms` };
   }
 }
 
@@ -55,13 +58,6 @@ function unnoticedMsOf({ obstacles }: Route, sentMs: number, appliedMs: number):
   const stalls = obstacles.filter(({ kind }) => kind === "stall");
   const overlapsMs = stalls.map(({ fromMs, untilMs }) => Math.min(untilMs, appliedMs) - Math.max(fromMs, sentMs));
   return overlapsMs.reduce((sum, ms) => sum + Math.min(Math.max(0, ms), UNNOTICED_STALL_MS), 0);
-}
-
-function* forbiddenLosses(losses: readonly Loss[]): Iterable<Violation> {
-  for (const loss of losses) {
-    const rule = ruleBrokenBy(loss);
-    if (rule !== null) yield { rule, atMs: loss.event.atMs, what: `${describeEvent(loss.event)}, is lost` };
-  }
 }
 
 /** In the order in which the events were sent. */

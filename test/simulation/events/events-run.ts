@@ -43,7 +43,9 @@ export async function simulateEvents(seed: number): Promise<EventsReport> {
 function missingPlaces({ places, lives }: Truth, atMs: number): Violation[] {
   const runs = (path: string): boolean =>
     lives.some(({ place, readyMs, leavingMs }) => place === path && readyMs < Infinity && leavingMs === Infinity);
-  return places.filter(({ path }) => !runs(path)).map(({ path }) => ({ rule: "heals", atMs, what: `${path} does not run` }));
+  return places
+    .filter(({ path }) => !runs(path))
+    .map(({ path }) => ({ rule: "heals", atMs, what: `${path} does not run` }));
 }
 
 function firstOfEachRule(violations: readonly Violation[]): BrokenRule[] {

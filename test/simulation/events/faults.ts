@@ -7,7 +7,7 @@ import type { Disturbance } from "./truth.js";
 
 const DROP_MAX = 0.25;
 const DELAY_MAX_MS = 150;
-const VALIDATION_MAX_MS = 450;
+const VALIDATION_MAX_MS = 250;
 
 export class Faults {
   readonly #plan: Plan;
@@ -75,7 +75,8 @@ export class Faults {
   #applyToProcesses(): void {
     for (const name of this.#plan.processes) {
       const { host } = this.#tree.process(name);
-      const suffers = (kind: Fault["kind"]): boolean => this.#activeOf(kind).some(({ victims }) => victims.includes(name));
+      const suffers = (kind: Fault["kind"]): boolean =>
+        this.#activeOf(kind).some(({ victims }) => victims.includes(name));
       if (suffers("stall")) host.pause();
       else host.resume();
       if (suffers("outage")) host.disconnect();
@@ -87,7 +88,10 @@ export class Faults {
     const { network } = this.#world;
     network.heal();
     for (const { victims } of this.#activeOf("partition"))
-      network.partition(victims, this.#plan.processes.filter((name) => !victims.includes(name)));
+      network.partition(
+        victims,
+        this.#plan.processes.filter((name) => !victims.includes(name)),
+      );
     const [lossy] = this.#activeOf("lossyLine");
     const [slow] = this.#activeOf("slowLine");
     const delayMs = 20 + (slow?.severity ?? 0) * DELAY_MAX_MS;

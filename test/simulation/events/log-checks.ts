@@ -7,7 +7,8 @@ import { describeEvent, type DropLine, type Life, type Truth } from "./truth.js"
 export function* logViolations(truth: Truth, losses: readonly Loss[]): Iterable<Violation> {
   for (const line of truth.lines) {
     const problem = problemOf(line, truth.lives);
-    if (problem !== null) yield { rule: "drop-warns", atMs: line.atMs, what: `"${line.text}" of ${line.path} ${problem}` };
+    if (problem !== null)
+      yield { rule: "drop-warns", atMs: line.atMs, what: `"${line.text}" of ${line.path} ${problem}` };
   }
   yield* falseDrops(truth.lines, losses);
   yield* silentLosses(truth.lines, losses);

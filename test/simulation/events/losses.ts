@@ -1,7 +1,7 @@
 /** Decides whether the rules allow the loss of an event. Each function below is one of the four reasons that they accept. */
 import { clearMsOf, type Obstacle, obstaclesDuring, type Route } from "./routes.js";
-import { type EventRule, HOP_MARGIN_MS, IN_FLIGHT_MS } from "./rules.js";
-import type { Life, SentEvent } from "./truth.js";
+import { HOP_MARGIN_MS, IN_FLIGHT_MS, type Violation } from "./rules.js";
+import { describeEvent, type Life, type SentEvent } from "./truth.js";
 
 export interface Loss {
   readonly event: SentEvent;
@@ -12,15 +12,17 @@ export interface Loss {
   readonly overtakenMs: number;
 }
 
-/** Returns the rule that the loss breaks, or null if the rules allow it. */
-export function ruleBrokenBy(loss: Loss): EventRule | null {
+/** Returns null if the rules allow the loss. */
+export function violationBy(loss: Loss): Violation | null {
   const { event, route } = loss;
   if (hasWaitedInVain(loss) || hasDiedWithSender(loss) || wasLeftBySender(loss)) return null;
   if (route.lives.some((life) => hasDiedWith(life, loss))) return null;
   const met = [event.sender, ...route.lives].filter((life) => meetsEndOf(life, loss));
   const last = met.toSorted((one, other) => one.endMs - other.endMs).at(-1);
-  if (last === undefined) return "no-loss";
-  return last.end === "stopped" ? "stop-loses-nothing" : "kill-loses-little";
+  const what = `${describeEvent(event)}, is lost`;
+  if (last === undefined) return { rule: "no-loss", atMs: event.atMs, what };
+  const rule = last.end === "stopped" ? "stop-loses-nothing" : "kill-loses-little";
+  return { rule, atMs: event.atMs, what: `${what}; ${last.path} was ${last.end} at ${Math.round(last.leavingMs)}` };
 }
 
 /** The route was never clear during its wait. A later event that arrived in that time proves the opposite, except at a pool. */
@@ -59,7 +61,7 @@ function blocks({ kind }: Obstacle): boolean {
   return kind !== "slowLine";
 }
 
-/** Only chooses the name of the broken rule: the life ended while the event waited, or one wait before it was sent. */
+/** Only chooses the name of the broken rule: the life ended while the event waited, or at most one wait before. */
 function meetsEndOf({ leavingMs, endMs }: Life, loss: Loss): boolean {
   const { event, deadlineMs } = loss;
   return mayBeUndeliveredAt(leavingMs, loss) && event.atMs - endMs < deadlineMs - event.atMs;

@@ -44,7 +44,15 @@ export interface Plan {
 }
 
 const ALL_KINDS: readonly FaultKind[] = [
-  "kill", "stop", "stall", "outage", "partition", "lossyLine", "slowLine", "slowReceiver", "move",
+  "kill",
+  "stop",
+  "stall",
+  "outage",
+  "partition",
+  "lossyLine",
+  "slowLine",
+  "slowReceiver",
+  "move",
 ];
 
 /** Seeds take these in turn. One fault excuses the losses of another, so the rules are strictest with few kinds. */
@@ -97,7 +105,11 @@ function drawPlaces(dice: Dice, hasSingleton: boolean): PlannedPlace[] {
   }
   if (!hasSingleton) return places;
   const ofReplicas = { processes: ["replica1", "replica2"], starter: "supervisor" } as const;
-  return [...places, { path: SINGLETON, kind: "singleton", ...ofReplicas }, { path: DESK, kind: "desk", ...ofReplicas }];
+  return [
+    ...places,
+    { path: SINGLETON, kind: "singleton", ...ofReplicas },
+    { path: DESK, kind: "desk", ...ofReplicas },
+  ];
 }
 
 function drawChild(
@@ -173,8 +185,16 @@ export function describePlan({ commandTimeoutMs, places, validating, flows, faul
   const schemaOf = (path: string): string => (validating.includes(path) ? ", with a schema" : "");
   return [
     `commandTimeoutMs ${commandTimeoutMs}`,
-    ...places.map(({ path, kind, processes, starter }) => `${path}: ${kind} in ${processes.join(", ")}, started by a ${starter}${schemaOf(path)}`),
-    ...flows.map(({ from, to, usesSendParent, everyMs }) => `${from} ${usesSendParent ? "sendParent" : "sendToNode"} ${to} every ${everyMs} ms`),
-    ...faults.map(({ kind, victims, atMs, forMs }) => `after ${atMs} ms: ${[kind, ...victims].join(" ")} for ${forMs} ms`),
+    ...places.map(
+      ({ path, kind, processes, starter }) =>
+        `${path}: ${kind} in ${processes.join(", ")}, started by a ${starter}${schemaOf(path)}`,
+    ),
+    ...flows.map(
+      ({ from, to, usesSendParent, everyMs }) =>
+        `${from} ${usesSendParent ? "sendParent" : "sendToNode"} ${to} every ${everyMs} ms`,
+    ),
+    ...faults.map(
+      ({ kind, victims, atMs, forMs }) => `after ${atMs} ms: ${[kind, ...victims].join(" ")} for ${forMs} ms`,
+    ),
   ];
 }

@@ -3,9 +3,6 @@ import type { Clock, Logger, Node } from "../../../src/index.js";
 import { DESK, describePlan, type Plan, SINGLETON } from "./plan.js";
 import { type DropFields, isAtOrBelow, type Life, parentOf, type Truth } from "./truth.js";
 
-/** The reasons of `node.ended` after an orderly stop. */
-const ORDERLY: ReadonlySet<string> = new Set(["stop", "shutdown", "supervisor"]);
-
 export class Recorder {
   readonly truth: Truth;
   readonly journal: string[];
@@ -34,7 +31,7 @@ export class Recorder {
     this.truth.lives.push(life);
     this.#stateChanged(life, node.state);
     node.on("state.changed", ({ state }) => this.#stateChanged(life, state));
-    void node.ended.then((reason) => this.#ended(life, ORDERLY.has(reason) ? "stopped" : "deposed", reason));
+    void node.ended.then((reason) => this.#ended(life, isOrderly(life, reason) ? "stopped" : "deposed", reason));
     return life;
   }
 
@@ -87,6 +84,11 @@ export class Recorder {
     life.leavingMs = Math.min(life.leavingMs, life.endMs);
     this.note(`${life.path} has ended: ${reason}`);
   }
+}
+
+/** A supervisor asks its child to shut down, and calls `stop` only to kill it. */
+function isOrderly({ place }: Life, reason: string): boolean {
+  return reason === "shutdown" || (reason === "stopped" && place !== SINGLETON);
 }
 
 function placeOf(path: string): string {

@@ -22,6 +22,9 @@ export interface Route {
   readonly obstacles: readonly Obstacle[];
 }
 
+/** How many nodes an event passes at a place. A replica is a member of a pool. */
+const NODE_COUNTS: Readonly<Record<Place["kind"], number>> = { machine: 1, relay: 1, pool: 2, singleton: 3, desk: 3 };
+
 export class Routes {
   readonly #truth: Truth;
   readonly #known = new Map<string, Route>();
@@ -62,10 +65,13 @@ function routeOf(truth: Truth, sender: Life, target: string): Route {
     ...truth.disturbances.filter((disturbance) => hits(disturbance, processes, target)),
     ...places.flatMap((place) => absencesOf(livesAt(place))),
   ];
+  // The election of a singleton may choose a replica that has just died. A desk lives as long as its replica.
+  const isToSingleton = places.some(({ kind }) => kind === "singleton");
+  const desks = truth.places.filter(({ kind }) => isToSingleton && kind === "desk");
   return {
-    hops: passed.length - 1,
+    hops: passed.reduce((sum, { kind }) => sum + NODE_COUNTS[kind], -1),
     isToPool: places.some(({ path, kind }) => path === target && kind === "pool"),
-    lives: places.flatMap(livesAt),
+    lives: [...places, ...desks].flatMap(livesAt),
     obstacles: obstacles.toSorted((one, other) => one.fromMs - other.fromMs),
   };
 }

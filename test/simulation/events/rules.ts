@@ -21,10 +21,10 @@ export type EventRule =
   /** Every node runs before the faults and after them. Otherwise its absence would excuse any loss. */
   | "heals";
 
-/** How long an event may be in flight on a clear route, and how long a kill may go unnoticed. */
-export const IN_FLIGHT_MS = 200;
+/** How long an event may be in flight on a clear route, and a kill go unnoticed: 200 ms, and the way there and back. */
+export const IN_FLIGHT_MS = 250;
 
-/** How long the nodes may take to find each other again after a fault, or after one of them has become ready. */
+/** How long the nodes may take to find each other again after a fault, or a start. After a partition, that takes 4.5 s. */
 export const RECOVERY_MS = 5_000;
 
 /** How far each hop may misjudge the end of an event's wait, because processes share no clock. */

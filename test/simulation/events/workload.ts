@@ -31,7 +31,8 @@ function steadyOrders(dice: Dice, flow: Flow, flowingMs: number): TimedOrder[] {
 
 /** A slow receiver gets more than it can take, and a process that ends may just have sent a burst. */
 function ordersAround(dice: Dice, { kind, victims, atMs }: Fault, { flows, places }: Plan): TimedOrder[] {
-  if (kind === "slowReceiver") return [orderOf(dice.pick(flows.filter(({ to }) => victims.includes(to))), atMs + 1, dice.pick([50, 300]))];
+  if (kind === "slowReceiver")
+    return [orderOf(dice.pick(flows.filter(({ to }) => victims.includes(to))), atMs + 1, dice.pick([50, 300]))];
   if (kind !== "kill" && kind !== "stop" && kind !== "move") return [];
   const orders: TimedOrder[] = [];
   for (const flow of flows.filter(() => dice.chance(0.5)))
@@ -39,7 +40,8 @@ function ordersAround(dice: Dice, { kind, victims, atMs }: Fault, { flows, place
       orders.push(orderOf(flow, atMs + offsetMs + dice.random() * DENSE.everyMs));
   const ending = places.filter(({ processes }) => processes.some((name) => victims.includes(name)));
   const outgoing = flows.filter(({ from }) => ending.some(({ path }) => path === from));
-  if (outgoing.length > 0 && dice.chance(0.5)) orders.push(orderOf(dice.pick(outgoing), atMs - 1, dice.pick([100, 1_500])));
+  if (outgoing.length > 0 && dice.chance(0.5))
+    orders.push(orderOf(dice.pick(outgoing), atMs - 1, dice.pick([100, 1_500])));
   return orders;
 }
 

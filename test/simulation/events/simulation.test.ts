@@ -1,0 +1,16 @@
+import { expect, test } from "vitest";
+import { simulateEvents } from "./events-run.js";
+
+/** Two for each theme of faults. */
+const SEEDS = Array.from({ length: 32 }, (_, index) => index + 1);
+
+test.each(SEEDS)("events keep their rules under the faults of seed %i", async (seed) => {
+  const { broken, calls, journal } = await simulateEvents(seed);
+  const replay = `npm run simulate -- --events --seed ${seed}`;
+  expect(broken[0]?.what, [...journal, replay].join("\n")).toBeUndefined();
+  expect(calls).toBeGreaterThan(20);
+});
+
+test("a run of events replays from its seed", async () => {
+  expect(await simulateEvents(13)).toEqual(await simulateEvents(13));
+});
