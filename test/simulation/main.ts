@@ -112,7 +112,17 @@ function summarize(totals: SeedTotals, tookMs: number): string {
   const { seeds, steps, calls, handovers, slowestRecoveryMs, failed } = totals;
   const work = `${steps} steps, ${calls} calls, ${handovers} processes replaced at work`;
   const recovery = `slowest recovery ${Math.round(slowestRecoveryMs)} ms of virtual time`;
-  return `${seeds} seeds, ${failed.length} failed, ${work}, ${recovery}; ${Math.round(tookMs / 1_000)} s`;
+  const total = `${seeds} seeds, ${failed.length} failed, ${work}, ${recovery}; ${Math.round(tookMs / 1_000)} s`;
+  return [...summarizeByRule(totals), total].join("\n");
+}
+
+function summarizeByRule({ failed }: SeedTotals): string[] {
+  const rules = new Set(failed.flatMap(({ broken }) => broken.map(({ invariant }) => invariant)));
+  return [...rules].map((rule) => {
+    const seeds = failed.filter(({ broken }) => broken.some(({ invariant }) => invariant === rule));
+    const named = seeds.slice(0, NAMED_MAX).map(({ seed }) => seed);
+    return `${rule}: broken by ${seeds.length}, first by ${named.join(" ")}`;
+  });
 }
 
 function parse(args: readonly string[]) {

@@ -14,6 +14,7 @@ import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
 import { CHILDREN } from "./children/simulation.js";
 import { CLIENTS } from "./clients/simulation.js";
 import { CONFINED } from "./confined/simulation.js";
+import { EVENTS } from "./events/simulation.js";
 import { explain } from "./explain.js";
 import { FLEET } from "./fleet/simulation.js";
 import { LINKS } from "./links/simulation.js";
@@ -66,6 +67,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   confined: CONFINED,
   links: LINKS,
   machines: MACHINES,
+  events: EVENTS,
   children: CHILDREN,
   pools: POOLS,
   routes: ROUTES,
