@@ -71,6 +71,10 @@ test.each<[string, Story]>([
     "events that overtake each other at two members",
     twoForPool().applies(1, 5, "net.pool.x").applies(0, 6, "net.pool.y"),
   ],
+  [
+    "a loss that a slow line has delayed until a long stop",
+    sent().suffers("slowLine", "", 0, 9_000).restarts("net.b", "stopped", 400, 40_000).logs(1),
+  ],
   ["a logged loss in a long outage", lostInOutage().logs(1)],
   ["a logged loss at a killed receiver", lostInKill("net.b").logs(1, { unknownCount: 1 })],
   ["a lower bound for a killed relay", sent().sends(1).restarts("net", "killed", 5).logs(1, { isLowerBound: true })],

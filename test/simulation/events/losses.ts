@@ -1,6 +1,6 @@
-/** Decides whether the rules allow the loss of an event. Each function below is one of the four reasons that they accept. */
+/** Decides whether the rules allow the loss of an event. They accept four reasons, each with its function. */
 import { clearMsOf, type Obstacle, obstaclesDuring, type Route } from "./routes.js";
-import { HOP_MARGIN_MS, IN_FLIGHT_MS, type Violation } from "./rules.js";
+import { HOP_MARGIN_MS, IN_FLIGHT_MS, SLOW_IN_FLIGHT_MS, type Violation } from "./rules.js";
 import { describeEvent, type Life, type SentEvent } from "./truth.js";
 
 export interface Loss {
@@ -26,9 +26,10 @@ export function violationBy(loss: Loss): Violation | null {
 }
 
 /** The route was never clear during its wait. A later event that arrived in that time proves the opposite, except at a pool. */
-function hasWaitedInVain({ event, route, deadlineMs, overtakenMs }: Loss): boolean {
+function hasWaitedInVain(loss: Loss): boolean {
+  const { route, deadlineMs, overtakenMs } = loss;
   if (!route.isToPool && overtakenMs < deadlineMs - route.hops * HOP_MARGIN_MS) return false;
-  return clearMsOf(route.obstacles.filter(blocks), event.atMs) >= deadlineMs;
+  return mayBeUndeliveredAt(deadlineMs, loss);
 }
 
 /** It may still have been in its sender when that ended abruptly. */
@@ -37,10 +38,10 @@ function hasDiedWithSender(loss: Loss): boolean {
   return sender.end !== "stopped" && mayBeUndeliveredAt(sender.endMs, loss);
 }
 
-/** Its sender stopped, and could get no acknowledgement. A line that is only slow does not prevent one. */
+/** Its sender stopped, and could get no acknowledgement in time. */
 function wasLeftBySender(loss: Loss): boolean {
   const { leavingMs, endMs } = loss.event.sender;
-  return mayBeUndeliveredAt(leavingMs, loss) && obstaclesDuring(loss.route.obstacles, leavingMs, endMs).some(blocks);
+  return mayBeUndeliveredAt(leavingMs, loss) && obstaclesDuring(loss.route.obstacles, leavingMs, endMs).length > 0;
 }
 
 /**
@@ -49,16 +50,19 @@ function wasLeftBySender(loss: Loss): boolean {
  */
 function hasDiedWith({ end, leavingMs, endMs }: Life, loss: Loss): boolean {
   const ofLines = loss.route.obstacles.filter(({ kind }) => kind !== "absence" && kind !== "slowReceiver");
-  if (end === "stopped" && !obstaclesDuring(ofLines, leavingMs, endMs).some(blocks)) return false;
-  return mayBeUndeliveredAt(leavingMs, loss) && loss.event.atMs <= clearMsOf(ofLines, endMs) + IN_FLIGHT_MS;
+  if (end === "stopped" && obstaclesDuring(ofLines, leavingMs, endMs).length === 0) return false;
+  return mayBeUndeliveredAt(leavingMs, loss) && loss.event.atMs <= crossedMsOf(ofLines, endMs, loss);
 }
 
-function mayBeUndeliveredAt(atMs: number, { event, route }: Loss): boolean {
-  return atMs < Infinity && atMs <= clearMsOf(route.obstacles, event.atMs) + IN_FLIGHT_MS;
+function mayBeUndeliveredAt(atMs: number, loss: Loss): boolean {
+  return atMs < Infinity && atMs <= crossedMsOf(loss.route.obstacles, loss.event.atMs, loss);
 }
 
-function blocks({ kind }: Obstacle): boolean {
-  return kind !== "slowLine";
+/** By when a message that sets out at `atMs` has crossed the route, if it has to wait for these obstacles. */
+function crossedMsOf(obstacles: readonly Obstacle[], atMs: number, { event, route, deadlineMs }: Loss): number {
+  const isSlow = obstaclesDuring(route.slowLines, event.atMs, deadlineMs).length > 0;
+  const inFlightMs = isSlow ? SLOW_IN_FLIGHT_MS : IN_FLIGHT_MS;
+  return clearMsOf(obstacles, atMs, inFlightMs) + inFlightMs;
 }
 
 /** Only chooses the name of the broken rule: the life ended while the event waited, or at most one wait before. */

@@ -166,7 +166,8 @@ function drawFaults(dice: Dice, kinds: readonly FaultKind[], stage: Stage): Faul
     const kind = order[index % order.length] as FaultKind;
     const isLong = dice.chance(kind === "slowReceiver" ? 0.6 : 0.25);
     const longMs = stage.commandTimeoutMs * (kind === "slowReceiver" ? 2 : 1) + dice.durationMs(10_000);
-    const forMs = isLong ? longMs : dice.durationMs(stage.commandTimeoutMs);
+    const shortMs = (kind === "slowLine" ? 5_000 : 0) + dice.durationMs(stage.commandTimeoutMs);
+    const forMs = isLong ? longMs : shortMs;
     faults.push({ kind, victims: drawVictims(dice, kind, stage), atMs, forMs, severity: dice.random() });
     const overlaps = dice.chance(kinds.length > 1 ? 0.6 : 0.2);
     atMs += overlaps ? Math.round(forMs * dice.random()) : forMs + dice.durationMs(10_000);

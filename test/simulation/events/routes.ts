@@ -2,9 +2,9 @@
  * Works out from the truth what stood in the way of an event.
  *
  * An event's _route_ is the places from its sender to its target. An _obstacle_ is a time in which a disturbance hit the
- * route, or one of its places had no ready node.
+ * route, or one of its places had no ready node. A slow line is no obstacle: it only lengthens the time in flight.
  */
-import { IN_FLIGHT_MS, RECOVERY_MS } from "./rules.js";
+import { RECOVERY_MS } from "./rules.js";
 import { type Disturbance, isAtOrBelow, type Life, parentOf, type Place, type SentEvent, type Truth } from "./truth.js";
 
 export interface Obstacle {
@@ -20,6 +20,7 @@ export interface Route {
   readonly lives: readonly Life[];
   /** Sorted by their beginnings. */
   readonly obstacles: readonly Obstacle[];
+  readonly slowLines: readonly Obstacle[];
 }
 
 /** How many nodes an event passes at a place. A replica is a member of a pool. */
@@ -42,10 +43,10 @@ export class Routes {
 }
 
 /** The first moment from `atMs` on at which the route has recovered from its obstacles, and stays clear for a crossing. */
-export function clearMsOf(obstacles: readonly Obstacle[], atMs: number): number {
+export function clearMsOf(obstacles: readonly Obstacle[], atMs: number, inFlightMs: number): number {
   let clearMs = atMs;
   for (const { fromMs, untilMs } of obstacles)
-    if (fromMs <= clearMs + IN_FLIGHT_MS) clearMs = Math.max(clearMs, untilMs + RECOVERY_MS);
+    if (fromMs <= clearMs + inFlightMs) clearMs = Math.max(clearMs, untilMs + RECOVERY_MS);
   return clearMs;
 }
 
@@ -61,8 +62,9 @@ function routeOf(truth: Truth, sender: Life, target: string): Route {
   const places = passed.filter((place) => !sharesFate(place));
   const processes = [...new Set([sender.process, ...places.flatMap((place) => place.processes)])];
   const livesAt = ({ path }: Place): Life[] => truth.lives.filter(({ place }) => place === path);
+  const disturbances = truth.disturbances.filter((disturbance) => hits(disturbance, processes, target));
   const obstacles = [
-    ...truth.disturbances.filter((disturbance) => hits(disturbance, processes, target)),
+    ...disturbances.filter(({ kind }) => kind !== "slowLine"),
     ...places.flatMap((place) => absencesOf(livesAt(place))),
   ];
   // The election of a singleton may choose a replica that has just died. A desk lives as long as its replica.
@@ -73,6 +75,7 @@ function routeOf(truth: Truth, sender: Life, target: string): Route {
     isToPool: places.some(({ path, kind }) => path === target && kind === "pool"),
     lives: [...places, ...desks].flatMap(livesAt),
     obstacles: obstacles.toSorted((one, other) => one.fromMs - other.fromMs),
+    slowLines: disturbances.filter(({ kind }) => kind === "slowLine"),
   };
 }
 

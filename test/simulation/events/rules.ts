@@ -24,6 +24,9 @@ export type EventRule =
 /** How long an event may be in flight on a clear route, and a kill go unnoticed: 200 ms, and the way there and back. */
 export const IN_FLIGHT_MS = 250;
 
+/** Replaces `IN_FLIGHT_MS` on a slow line, where a burst or a large event needs several round trips at each hop. */
+export const SLOW_IN_FLIGHT_MS = 5_000;
+
 /** How long the nodes may take to find each other again after a fault, or a start. After a partition, that takes 4.5 s. */
 export const RECOVERY_MS = 5_000;
 

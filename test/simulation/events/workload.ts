@@ -41,7 +41,7 @@ function ordersAround(dice: Dice, { kind, victims, atMs }: Fault, { flows, place
   const ending = places.filter(({ processes }) => processes.some((name) => victims.includes(name)));
   const outgoing = flows.filter(({ from }) => ending.some(({ path }) => path === from));
   if (outgoing.length > 0 && dice.chance(0.5))
-    orders.push(orderOf(dice.pick(outgoing), atMs - 1, dice.pick([100, 1_500])));
+    orders.push(orderOf(dice.pick(outgoing), atMs - 1, dice.pick([100, 3_000])));
   return orders;
 }
 
