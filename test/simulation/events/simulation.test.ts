@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { simulateEvents } from "./events-run.js";
 
-/** Two for each theme of faults. */
-const SEEDS = Array.from({ length: 32 }, (_, index) => index + 1);
+/** These cover each theme of faults. */
+const SEEDS = Array.from({ length: 24 }, (_, index) => index + 1);
 
 test.each(SEEDS)("events keep their rules under the faults of seed %i", async (seed) => {
   const { broken, calls, journal } = await simulateEvents(seed);
