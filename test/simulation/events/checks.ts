@@ -35,12 +35,19 @@ function* reorders({ sent, applications }: Truth, routes: Routes): Iterable<Viol
   const latest = new Streams();
   for (const { id, receiver, atMs } of applications) {
     const event = sent[id] as SentEvent;
-    const destination = routes.of(event).isToPool ? receiver.path : event.target;
+    const { isToPool, lives } = routes.of(event);
+    if (isToPool && lives.some((life) => mayHaveGivenBack(life, event, atMs))) continue;
+    const destination = isToPool ? receiver.path : event.target;
     const latestId = latest.get(event.sender, destination) ?? -1;
     if (id < latestId)
       yield { rule: "in-order", atMs, what: `${describeEvent(event)}, is applied after event ${latestId}` };
     else latest.set(event.sender, destination, id);
   }
+}
+
+/** A member that stops gives its events back, and by then the other members have got later ones. */
+function mayHaveGivenBack({ place, end, leavingMs, endMs }: Life, event: SentEvent, appliedMs: number): boolean {
+  return place === event.target && end === "stopped" && event.atMs <= endMs && leavingMs <= appliedMs;
 }
 
 function* lateEvents({ sent, applications, commandTimeoutMs }: Truth, routes: Routes): Iterable<Violation> {

@@ -2,7 +2,7 @@
 export type EventRule =
   /** An event is applied at most once, and only by its target. */
   | "at-most-once"
-  /** The events of one sender's run for one target keep their order. For a pool, that holds at each member. */
+  /** The events of one sender's run for one target keep their order. For a pool, that holds at each member, but for what a stopping one gives back. */
   | "in-order"
   /** An event is not lost while all nodes on its route live, and it has waited less than `commandTimeoutMs`. */
   | "no-loss"

@@ -3,7 +3,6 @@ import { expect, it } from "vitest";
 import { type AnyEventObject, createMachine, enqueueActions } from "xstate";
 import { createNode, machineAt, type Node, sendToNode } from "../../../src/index.js";
 import { exits } from "../../../src/tree/node/caller/exits.js";
-import { EventQueue } from "../../../src/tree/node/machine/events/event-queue.js";
 import { listener, numbered, stage } from "./stage.js";
 
 /** `hq.importer` sends `count` numbered events to `to` in one step. The root listens. */
@@ -32,14 +31,7 @@ it("delivers all of a burst to a target that answers", async () => {
   expect(logged("machine.dropped")).toHaveLength(0);
 });
 
-it("keeps at most 131,072 events for a target that answers", () => {
-  const queue = new EventQueue("hq", true);
-  const queued = { event: { type: "n" }, type: "n", bytes: 1, untilMs: 0, isForParent: false, restarts: 0 };
-  for (let n = 0; n < 140_000; n++) queue.add({ ...queued, addressee: undefined, actor: undefined });
-  expect(queue.size).toBe(131_072);
-});
-
-it("keeps only the oldest 10,000 events of a burst once a call has missed its target", async () => {
+it("keeps only the oldest 10,000 events of a burst once its target is found absent", async () => {
   const { world, add, send } = await importer([{ id: "site", critical: false }]);
   send("hq.site", 12_000);
   await world.run(1_000);

@@ -233,12 +233,12 @@ describe("events that are lost at the sender's end", () => {
     expect(levels).toEqual(["warn"]);
   });
 
-  it("draw none at an orderly stop", async () => {
+  it("draw none at an orderly stop, because an event that waits in another process outlives its sender", async () => {
     const levels = await till(async ({ world }, send, node) => {
       send("tell");
       await world.run(6_000);
       void node.stop();
     });
-    expect(levels).toEqual(["info"]);
+    expect(levels).toEqual([]);
   });
 });

@@ -206,7 +206,7 @@ describe("a child in another process", () => {
     expect(heard).toEqual(["a up 1/0", "hello", "a down 1/0", "a up", "quick"]);
   });
 
-  it("has no event arrive after its end, although the parent still validates it", async () => {
+  it("has its end wait for an event that the parent still validates", async () => {
     const validated = (): Promise<boolean> =>
       new Promise((resolve) => void world.clock.setTimeout(() => resolve(true), 3_000));
     const events = z.looseObject({ type: z.string() }).refine(validated);
@@ -215,8 +215,8 @@ describe("a child in another process", () => {
     await world.run(1_000);
     void child.stop();
     await world.run(10_000);
-    expect(heard).toEqual(["a up 1/0", "a leaving 1/0", "a down 1/0"]);
-    expect(logged("machine.dropped")).toMatchObject([{ type: "hello" }]);
+    expect(heard).toEqual(["a up 1/0", "hello", "a down 1/0"]);
+    expect(logged("machine.dropped")).toEqual([]);
   });
 
   it("starts when it is listed, although an earlier process has announced itself and never come", async () => {

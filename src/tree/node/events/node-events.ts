@@ -9,7 +9,7 @@
 import { keep, type Size } from "../../../../machines/events/line.js";
 import { whyFull } from "../../../../machines/events/waiting.js";
 import { runDetached } from "../../../base/async-context.js";
-import { ALIAS } from "../../protocol/machine-events.js";
+import { ALIAS, MISSED } from "../../protocol/machine-events.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../../protocol/messages.js";
 import { isWithin } from "../../protocol/path.js";
 import { type Hindrance, Post, POST_EVENTS_MAX } from "../../protocol/post.js";
@@ -150,7 +150,8 @@ export class NodeEvents implements EventLinePort, LanePort<Post> {
     if (count < 1 || count > POST_EVENTS_MAX || path === "" || from === "") return false;
     if (link === null) return isWithin(this.node.core.path, isReturned ? from : path);
     if (isReturned) return isWithin(link.path, path) && (!post.isForPool || (this.node.isPool && path === link.path));
-    return isWithin(link.path, from) && isWithin(link.path, replicaOf(post) ?? from) && !post.isForPool;
+    const replica = post.meta?.[MISSED] === undefined ? replicaOf(post) : null;
+    return isWithin(link.path, from) && isWithin(link.path, replica ?? from) && !post.isForPool;
   }
 
   /** NEV1 */
