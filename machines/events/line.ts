@@ -8,6 +8,7 @@
  *       its sender's process: it fills no relay's heap, and does not die with one.
  * EVL3. What an end holds for its peer is bounded. A peer that ignores EVL2 loses its session.
  * EVL4. If the peer's process is lost, the end knows what may be lost with it.
+ * EVL5. A post that a dead process may have got can go to no successor. So few are sent to a peer that may be dead.
  */
 import type { HindranceKind } from "./waiting.js";
 
@@ -20,6 +21,10 @@ const WINDOWS_AFTER_PAUSE_MAX = 4;
 const KEPT_BYTES_MAX = 64 * MIB;
 const PAUSES_BYTES_MAX = 16 * MIB;
 const PAUSE_BYTES = 200;
+/** A peer that gets posts is heard more often than this, unless the line is long. */
+const QUIET_MS = 250;
+/** About sixteen posts with a small event each. */
+const QUIET_BYTES_MAX = 16_384;
 
 /** So many events for one target wait at the end that says it. A count of 0 ends the pause. */
 export interface Pause {
@@ -76,6 +81,11 @@ export function createLine(): Line {
 
 export function isWindowFull({ unconfirmedPosts, unconfirmedBytes }: Line): boolean {
   return unconfirmedPosts >= WINDOW_POSTS || unconfirmedBytes >= WINDOW_BYTES;
+}
+
+/** A peer that has been quiet may have died meanwhile. It gets little, and more once it is heard (EVL5). */
+export function awaitsSignOfLife({ unconfirmedBytes }: Line, quietMs: number): boolean {
+  return unconfirmedBytes >= QUIET_BYTES_MAX && quietMs > QUIET_MS;
 }
 
 /** Returns whether to ask for an acknowledgement now, so that it comes before the window is full. */

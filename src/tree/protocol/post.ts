@@ -16,6 +16,8 @@ export interface Hindrance {
   readonly why: string;
   /** The target, or a node on the way to it, is stopping. */
   readonly isOfStop?: boolean;
+  /** The target's schema is checking the oldest event. */
+  readonly isOfSchema?: boolean;
   /** Calls back when a new try may succeed. It may return a function that cancels this. */
   readonly whenOver?: (wake: () => void) => (() => void) | void;
 }

@@ -121,7 +121,7 @@ test.each<[string, string, Story]>([
     sent().sends(1).suffers("slowReceiver", "net.b", 0, 60_000).applies(1, 9_000).logs(1),
   ],
   ["no-loss", "a loss long before a kill", sent().restarts("net.b", "killed", 1_000).logs(1)],
-  ["kill-loses-little", "a loss long after a kill", sent(1_000).restarts("net.b", "killed", 0).logs(1)],
+  ["kill-loses-little", "a loss long after a kill", sent(4_000).restarts("net.b", "killed", 0).logs(1)],
   ["stop-loses-nothing", "a loss at a receiver's stop", sent().restarts("net.b", "stopped", 5).logs(1)],
   ["stop-loses-nothing", "a loss at a relay's stop", sent().restarts("net", "stopped", 5).logs(1)],
   [

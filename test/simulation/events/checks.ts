@@ -77,7 +77,11 @@ function lossesOf({ sent, applications, commandTimeoutMs }: Truth, routes: Route
     const overtakenMs = nextAppliedMs.get(sender, target) ?? Infinity;
     const ownMs = appliedMs.get(id);
     if (ownMs !== undefined) nextAppliedMs.set(sender, target, ownMs);
-    else losses.push({ event, route: routes.of(event), deadlineMs: atMs + commandTimeoutMs, overtakenMs });
+    else {
+      const firstSentAfter = (fromMs: number): number =>
+        sent.find((other) => other.sender === sender && other.target === target && other.atMs >= fromMs)?.atMs ?? fromMs;
+      losses.push({ event, route: routes.of(event), deadlineMs: atMs + commandTimeoutMs, overtakenMs, firstSentAfter });
+    }
   }
   return losses.toReversed();
 }

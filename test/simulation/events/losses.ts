@@ -1,6 +1,6 @@
 /** Decides whether the rules allow the loss of an event. They accept four reasons, each with its function. */
 import { clearMsOf, type Obstacle, obstaclesDuring, type Route } from "./routes.js";
-import { HOP_MARGIN_MS, IN_FLIGHT_MS, SLOW_IN_FLIGHT_MS, type Violation } from "./rules.js";
+import { HOP_MARGIN_MS, IN_FLIGHT_MS, QUIET_LINE_MS, SLOW_IN_FLIGHT_MS, type Violation } from "./rules.js";
 import { describeEvent, type Life, type SentEvent } from "./truth.js";
 
 export interface Loss {
@@ -10,6 +10,8 @@ export interface Loss {
   readonly deadlineMs: number;
   /** When a later event of its sender for its target was first applied; infinite if none was. */
   readonly overtakenMs: number;
+  /** When its sender first sent an event to its target from this time on. */
+  firstSentAfter(fromMs: number): number;
 }
 
 /** Returns null if the rules allow the loss. */
@@ -46,12 +48,15 @@ function wasLeftBySender(loss: Loss): boolean {
 
 /**
  * It may have been in a relay or receiver that ended abruptly, or was sent before that end could be noticed. A stop that
- * the neighbours cannot hear of is as abrupt for them as a kill.
+ * the neighbours cannot hear of is as abrupt for them as a kill. On a quiet line, only an event that gets no
+ * acknowledgement shows the end, until the silence does.
  */
 function hasDiedWith({ end, leavingMs, endMs }: Life, loss: Loss): boolean {
   const ofLines = loss.route.obstacles.filter(({ kind }) => kind !== "absence" && kind !== "slowReceiver");
   if (end === "stopped" && obstaclesDuring(ofLines, leavingMs, endMs).length === 0) return false;
-  return mayBeUndeliveredAt(leavingMs, loss) && loss.event.atMs <= crossedMsOf(ofLines, endMs, loss);
+  if (!mayBeUndeliveredAt(leavingMs, loss)) return false;
+  const noticedMs = Math.min(loss.firstSentAfter(endMs), endMs + QUIET_LINE_MS);
+  return loss.event.atMs <= Math.max(crossedMsOf(ofLines, endMs, loss), crossedMsOf(ofLines, noticedMs, loss));
 }
 
 function mayBeUndeliveredAt(atMs: number, loss: Loss): boolean {

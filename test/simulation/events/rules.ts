@@ -6,7 +6,7 @@ export type EventRule =
   | "in-order"
   /** An event is not lost while all nodes on its route live, and it has waited less than `commandTimeoutMs`. */
   | "no-loss"
-  /** A kill loses only the events that were in flight, or were sent just after it. */
+  /** A kill loses only the events that were in flight, or were the first to be sent after it. */
   | "kill-loses-little"
   /** An orderly stop loses nothing that a successor could take, or that the stopping sender's target would acknowledge. */
   | "stop-loses-nothing"
@@ -23,6 +23,9 @@ export type EventRule =
 
 /** How long an event may be in flight on a clear route, and a kill go unnoticed: 200 ms, and the way there and back. */
 export const IN_FLIGHT_MS = 250;
+
+/** How long a kill may go unnoticed on a line without traffic: the longest pause between two heartbeats, and a second. */
+export const QUIET_LINE_MS = 3_000;
 
 /** Replaces `IN_FLIGHT_MS` on a slow line, where a burst or a large event needs several round trips at each hop. */
 export const SLOW_IN_FLIGHT_MS = 5_000;

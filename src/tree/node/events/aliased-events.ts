@@ -206,7 +206,13 @@ export class AliasedEvents {
     returning.posts.push(post);
     returning.cancelTimer();
     const waitMs = mark.number < stream.count ? RETURN_MS : this.#pauseMs(election);
-    returning.cancelTimer = node.core.wait(() => this.#restart(mark.target, stream), waitMs);
+    const { core, uplink } = node;
+    const restart = (): void => {
+      const mayBeOnItsWay = mark.number < stream.count && uplink?.absence !== "" && core.now() < post.untilMs;
+      if (mayBeOnItsWay && !core.isLeaving && !core.isOver) returning.cancelTimer = core.wait(restart, RETURN_MS);
+      else this.#restart(mark.target, stream);
+    };
+    returning.cancelTimer = core.wait(restart, waitMs);
     return undefined;
   }
 

@@ -3,8 +3,6 @@
  *
  * ELN1. A node that ends gives back the posts that it keeps, and says which was the last that it took. Its peer puts those
  *       and all later ones in front of their lanes, so that a successor gets them in order.
- * ELN2. No post is sent to a peer that has let an acknowledgement's time pass. It may be dead, and a post that it may have
- *       got can go to no successor.
  */
 import * as rules from "../../../../machines/events/line.js";
 import { HINDRANCE_KINDS, SILENCE_AT_STOP_MS } from "../../../../machines/events/waiting.js";
@@ -33,6 +31,7 @@ interface Sent {
   readonly post: Post;
   readonly number: number;
   readonly bytes: number;
+  readonly isReturned: boolean;
   /** In the present session. */
   seq: number;
 }
@@ -57,7 +56,11 @@ export class EventLine implements SessionEvents {
   #isPruneDue = false;
   /** Until when the peer may repeat a post that this end has taken. */
   #takenUntilMs = 0;
-  #heardAtMs = 0;
+  /** The session's own time would not do, because an outage moves it forward. */
+  #heardAtMs = -Infinity;
+  /** The present session has yet to carry the unconfirmed posts. */
+  #mustRepeat = false;
+  #hasLeft = false;
   #cancelTimer: (() => void) | null = null;
   readonly #awaitingAck = new Wakers();
   readonly #awaitingTarget = new Map<string, Wakers>();
@@ -87,9 +90,13 @@ export class EventLine implements SessionEvents {
     const end = this.#end as LineEnd;
     const channel = end.channel as Channel;
     const whenOver = this.#awaitingAck.add;
+    if (this.#mustRepeat) return { kind: "busy", why: "earlier events come first", whenOver };
     if (this.#isPeerLeaving) return { kind: "absent", why: `${this.peer} is stopping`, isOfStop: true, whenOver };
     if (!end.isLocal && !core.options.transport.connected) return { kind: "silent", why: core.outage };
-    if (channel.isOverdue) return { kind: "silent", why: end.absence || `${this.peer} does not answer`, whenOver }; // ELN2
+    if (channel.isOverdue || rules.awaitsSignOfLife(this.state, core.now() - this.#heardAtMs)) {
+      if (this.#awaitingAck.isEmpty && !channel.isOverdue) channel.ping();
+      return { kind: "silent", why: end.absence || `${this.peer} does not answer`, whenOver }; // EVL5
+    }
     const pause = this.state.pauses.size === 0 ? undefined : this.state.pauses.get(target);
     if (pause !== undefined) return { kind: pause.kind, why: pause.why, whenOver: this.#wakersOf(target).add }; // EVL2
     if (!rules.isWindowFull(this.state) && !channel.isBackedUp) return undefined;
@@ -111,9 +118,9 @@ export class EventLine implements SessionEvents {
     return hasPosts && !channel.isOverdue;
   }
 
-  send(post: Post, minSyncVersion: number): void {
+  send(post: Post, minSyncVersion: number, isReturned = false): void {
     const { bytes } = post;
-    const sent = { post, number: this.#port.nextNumber(), bytes, seq: 0 };
+    const sent = { post, number: this.#port.nextNumber(), bytes, isReturned, seq: 0 };
     const channel = this.#transmit(sent, minSyncVersion);
     // Within a thread nothing is lost, and nothing is acknowledged.
     if (this.#end?.isLocal === true) return;
@@ -126,6 +133,7 @@ export class EventLine implements SessionEvents {
     const channel = this.#channel as Channel;
     const message = new OutgoingEvents(this.#port.node.core, this.direction, sent.post, sent.number);
     message.minSyncVersion = minSyncVersion;
+    message.isReturned = sent.isReturned;
     channel.send(message as EventMessage, true);
     sent.seq = channel.sentSeq;
     return channel;
@@ -133,6 +141,7 @@ export class EventLine implements SessionEvents {
 
   /** The messages of the frame come first, because one of them may say that an acknowledged post was not taken. */
   acknowledged(): void {
+    this.#heardAtMs = this.#port.node.core.now();
     if (this.#isPruneDue || (this.#unconfirmed.length === 0 && this.#awaitingAck.isEmpty)) return;
     this.#isPruneDue = true;
     this.#port.node.core.options.clock.defer(() => {
@@ -249,17 +258,17 @@ export class EventLine implements SessionEvents {
     this.#channel?.send({ kind: this.direction === "down" ? "command.waiting" : "status.waiting", ...fields });
   }
 
-  /** Returns false without a session (ELN1). */
+  /** Returns false if the peer cannot take it (ELN1). */
   giveBack(post: Post): boolean {
-    const message = new OutgoingEvents(this.#port.node.core, this.direction, post, this.#port.nextNumber());
-    message.isReturned = true;
-    this.#channel?.send(message as EventMessage, true);
-    return this.isOpen;
+    if (!this.isOpen || this.#isPeerLeaving) return false;
+    this.send(post, 0, true);
+    return true;
   }
 
   /** Call it after `giveBack`. The node takes no post afterwards. */
   leave(): void {
-    this.#tellLine({ isLeaving: true });
+    if (!this.#hasLeft) this.#tellLine({ isLeaving: true });
+    this.#hasLeft = true;
   }
 
   #tellLine({ isRelay = false, isLeaving = false }): void {
@@ -272,28 +281,37 @@ export class EventLine implements SessionEvents {
 
   /** Goes on in a session with the same process (EVL1). */
   attach(end: LineEnd): void {
-    const { node } = this.#port;
     this.#cancelTimer?.();
     this.#cancelTimer = null;
     this.#end = end;
     this.#isPeerLeaving = false;
+    this.#hasLeft = false;
     end.events = this;
     rules.forgetPauses(this.state);
     if (this.#hasToldRelay) this.#tellLine({ isRelay: true });
     for (const [target, pause] of rules.renewPauses(this.state)) this.#tellPause(target, pause);
-    const nowMs = node.core.now();
+    for (const sent of this.#unconfirmed) sent.seq = Infinity;
+    this.#mustRepeat = this.#unconfirmed.length > 0;
+  }
+
+  /** Call it once the session may carry events. `minSyncVersion` is that of a document which they must not overtake. */
+  repeat(minSyncVersion: () => number): void {
+    if (!this.#mustRepeat) return;
+    this.#mustRepeat = false;
+    const version = minSyncVersion();
+    const nowMs = this.#port.node.core.now();
     // The peer may have forgotten the numbers of expired posts, and would then report one that it has delivered.
     const expired = this.#unconfirmed.filter(({ post }) => post.untilMs <= nowMs);
     this.#unconfirmed = [...expired, ...this.#unconfirmed.filter(({ post }) => post.untilMs > nowMs)];
     this.#loseUnconfirmed(expired.length, `${this.peer} did not answer in time`);
-    for (const sent of this.#unconfirmed) this.#transmit(sent, 0);
+    for (const sent of this.#unconfirmed) this.#transmit(sent, version);
   }
 
   closing(): void {
     const { core } = this.#port.node;
     const end = this.#end as LineEnd;
     this.#prune();
-    this.#heardAtMs = end.heardAtMs;
+    this.#heardAtMs = Math.max(this.#heardAtMs, end.heardAtMs);
     end.events = null;
     this.#end = null;
     this.#putBack([]);

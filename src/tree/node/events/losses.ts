@@ -9,7 +9,7 @@ import { DROPPED, MISSED } from "../../protocol/machine-events.js";
 import { type Loss, Post } from "../../protocol/post.js";
 import type { NodeRuntime } from "../runtime.js";
 
-const TEXT_LENGTH_MAX = 1_000;
+const FIELD_LENGTH_MAX = 1_000;
 const NOTICE_HEADERS = { [DROPPED]: "" };
 
 export type Cause = Pick<Loss, "why" | "isUnknown" | "isOfStop">;
@@ -73,6 +73,6 @@ export function logNotice(node: NodeRuntime, { first: notice }: Post, isUnknown 
 
 function cut(value: unknown): string {
   return textOf(value ?? "")
-    .slice(0, TEXT_LENGTH_MAX)
+    .slice(0, FIELD_LENGTH_MAX)
     .toWellFormed();
 }

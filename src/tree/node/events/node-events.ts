@@ -23,7 +23,7 @@ import { AliasedEvents, replicaOf } from "./aliased-events.js";
 import { EventLine, type EventLinePort } from "./event-line.js";
 import { Lane, type LanePort } from "./lane.js";
 import { dropPosts } from "./losses.js";
-import { admit, awaitDocument, type Passage, passOn, route } from "./route.js";
+import { admit, awaitDocument, type Passage, passOn, route, sendDocument } from "./route.js";
 import { Wakers } from "./wakers.js";
 
 /** How a post has come to this node. */
@@ -43,6 +43,8 @@ export class NodeEvents implements EventLinePort, LanePort<Post> {
   readonly isCounted = true;
   /** Of a pool that one member serves: the member that has got the latest post. */
   lastMember: ChildLink | null = null;
+  /** Of a node with `authorize`: the latest senders whose posts it has been asked about. Only those get notices. */
+  readonly senders = new Map<string, true>();
   /** By the peer's path, oldest process first. */
   readonly #lines = new Map<string, EventLine[]>();
   readonly #lanes = new Map<string, Lane>();
@@ -94,10 +96,11 @@ export class NodeEvents implements EventLinePort, LanePort<Post> {
 
   /** Call it when a session is opened, and when a child becomes ready. */
   opened(end: LineEnd): void {
+    const link = end === this.node.uplink ? null : (end as ChildLink);
     for (const line of this.#lines.get(end.peerPath) ?? []) {
-      if (line.isOpen) continue;
-      if (line.boot === end.peerBoot) this.lineOf(end);
-      else line.giveUp();
+      if (line.boot !== end.peerBoot && !line.isOpen) line.giveUp();
+      if (line.boot !== end.peerBoot || end.channel === null) continue;
+      if (this.lineOf(end) === line && link?.isAttached !== false) line.repeat(() => sendDocument(this.node, link));
     }
     this.#awaitingSession.get(end.peerPath)?.wakeSoon(this.node.core.options.clock);
     this.#awaitingSession.delete(end.peerPath);
@@ -130,10 +133,13 @@ export class NodeEvents implements EventLinePort, LanePort<Post> {
     const { core } = node;
     const post = Post.of(message, core.now());
     if (!this.#isPossible(link, post, message)) return core.drop(link?.id ?? "parent", "events of another node"); // NEV2
-    // The peer knows from `leave` that this post was not taken.
-    if (node.hasLeftLines || !line.takes(message, post)) return;
+    // The peer learns from this that the post was not taken.
+    if (node.hasLeftLines) return line.leave();
     const isConfined = link !== null && core.options.confine !== null && grantOf(core, link.id) !== null;
     if (isConfined) post.untilMs = Math.min(post.untilMs, core.now() + core.options.commandTimeoutMs);
+    if (!line.takes(message, post)) return;
+    // It may name any sender, who would get the notice.
+    if (isConfined && message.isReturned) post.log = node.needLosses();
     if (message.input.length === 0) return dropPosts(node, [post], { why: "it is larger than what the transport carries" });
     if (message.isReturned) {
       // Its own events would reach other members under any name.
@@ -260,16 +266,22 @@ export class NodeEvents implements EventLinePort, LanePort<Post> {
     return () => !this.delaysStop() && !lines().some((line) => line.delaysStop);
   }
 
+  /** Tries the lanes that would be tried at the end of this event-loop iteration. */
+  flush(): void {
+    for (const lane of this.#lanes.values()) if (lane.hindrance === null) lane.run();
+  }
+
   /** Call it right before the node tells its parent and children that it has ended (ELN1). */
   leave(): void {
     for (const lane of this.#lanes.values()) {
       const { why = `${this.node.core.path} has stopped`, isOfStop } = lane.hindrance ?? {};
       const posts = lane.take(Infinity);
+      lane.hindrance = { kind: "absent", why };
       const lost = posts.filter((post) => this.#arrivals.get(post)?.line.giveBack(post) !== true);
       dropPosts(this.node, lost, { why, isOfStop });
     }
-    // A pause ends with the last post that it counts, and must outlast those that are given back.
     for (const lines of this.#lines.values()) for (const line of lines) line.leave();
+    // Their pauses stay, so that the peers send nothing before they have all of these posts.
     for (const { release } of this.#arrivals.values()) release?.();
     this.#arrivals.clear();
   }

@@ -8,6 +8,7 @@
  * EVR3. A post for a node that the tree does not know, or that a rule forbids, is dropped at once.
  * EVR4. A child gets a document before the events that were sent after it.
  */
+import { rememberLatest } from "../../../base/remember-latest.js";
 import { CLIENTS_ID } from "../../protocol/client-path.js";
 import { ALIAS, MACHINE_SEND, MISSED } from "../../protocol/machine-events.js";
 import type { EventMessage } from "../../protocol/messages.js";
@@ -18,6 +19,7 @@ import type { Channel } from "../../session/channel.js";
 import { nodesWithBoot } from "../../transport/thread-nodes.js";
 import { orderCall } from "../children/call-order.js";
 import type { ChildLink } from "../children/child-link.js";
+import { grantOf } from "../core/grant-of.js";
 import type { LineEnd } from "../core/line-end.js";
 import type { Uplink } from "../parent/uplink.js";
 import type { PoolRuntime } from "../pool-runtime.js";
@@ -30,6 +32,7 @@ import { OutgoingEvents } from "./event-message.js";
 import { dropPosts, isNotice, logNotice } from "./losses.js";
 
 const AS_CALL = { name: MACHINE_SEND, minSyncVersion: 0 };
+const SENDERS_MAX = 65_536;
 const FROM_ENDED_RUN = "the machine that sent it has crashed, and its parent knows that";
 
 /** A post's stay at one node. */
@@ -42,8 +45,11 @@ export interface Passage {
 export function admit(node: NodeRuntime, link: ChildLink | null, post: Post, passage: Passage): boolean {
   const { core, childRuns } = node;
   if (core.options.confine !== null || core.options.authorize !== null) {
-    const why = (link && confineEvents(core, link, post)) ?? whyUnauthorized(node, link, post);
-    if (why !== null) return Boolean(refuse(node, post, why, "forbidden")); // EVR3
+    const why = isNotice(post) ? whyNoNotice(node, link, post) : whyForbidden(node, link, post);
+    if (why !== null) {
+      refuse(node, post, why, "forbidden"); // EVR3
+      return false;
+    }
   }
   if (link === null || childRuns === null || post.path !== childRuns.path || post.from !== link.path) return true;
   if (isNotice(post)) return true;
@@ -52,15 +58,27 @@ export function admit(node: NodeRuntime, link: ChildLink | null, post: Post, pas
   return passage.release !== undefined;
 }
 
-function whyUnauthorized(node: NodeRuntime, link: ChildLink | null, post: Post): string | null {
+function whyForbidden(node: NodeRuntime, link: ChildLink | null, post: Post): string | null {
   const { core, work } = node;
-  const { from: caller, path } = post;
-  // These reach no machine, or pass the rules again before they do.
-  if (isNotice(post) || post.meta?.[MISSED] !== undefined) return null;
+  const { from: caller, path, meta } = post;
+  const refusal = link && confineEvents(core, link, post);
+  // A post that goes back to its replica reaches no machine, and passes the rules again.
+  if (refusal !== null || core.options.authorize === null || meta?.[MISSED] !== undefined) return refusal;
+  rememberLatest(node.needEvents().senders, caller, true, SENDERS_MAX);
   // A pool has the rule of its owner, which has been asked. An alias is authorized by the path to which it resolves.
   const isExempt =
-    link === null ? isFromAbove(core, caller) || (node.isPool && path === core.path) : work.isAlias(path, MACHINE_SEND);
+    link === null
+      ? isFromAbove(core, caller) || (node.isPool && path === core.path)
+      : meta?.[ALIAS] === undefined && work.isAlias(path, MACHINE_SEND);
   return isExempt ? null : (refusalBy(core, { caller, path, name: MACHINE_SEND })?.message ?? null);
+}
+
+/** A notice writes into another node's log. So it passes no rule, unless it goes back the way that events have come. */
+function whyNoNotice({ core, events }: NodeRuntime, link: ChildLink | null, { from, path }: Post): string | null {
+  if (path === core.path || (link === null && isFromAbove(core, from))) return null;
+  const isConfined = link !== null && core.options.confine !== null && grantOf(core, link.id) !== null;
+  const isExpected = !isConfined && (core.options.authorize === null || events?.senders.has(path) === true);
+  return isExpected ? null : "a rule keeps it back";
 }
 
 function refuse(node: NodeRuntime, post: Post, why: string, cause: "forbidden" | "missing"): undefined {
@@ -135,6 +153,9 @@ function arrive(node: NodeRuntime, post: Post): Hindrance | undefined {
   return node.mayStart(post, core.now()) ? core.machine.takePost(post) : awaitLease(node);
 }
 
+/** The member within this thread whose schema checks a post's oldest event. Another would have to begin again. */
+const checkingMembers = new WeakMap<Post, ChildLink>();
+
 /** Members get the posts in turn. One that is hindered is left out, and gets its turn again. */
 function toMember(pool: PoolRuntime, post: Post): Hindrance | undefined {
   const { path } = post;
@@ -142,7 +163,9 @@ function toMember(pool: PoolRuntime, post: Post): Hindrance | undefined {
   const events = pool.needEvents();
   const last = events.lastMember;
   let hindrance: Hindrance | undefined;
-  for (const link of pool.membersInTurn()) {
+  const checker = checkingMembers.get(post);
+  checkingMembers.delete(post);
+  for (const link of checker?.isAttached === true ? [checker] : pool.membersInTurn()) {
     if (last !== null && last !== link && (last.events as EventLine | null)?.mayReturn(last.path) === true)
       return { kind: "busy", why: `${last.path} has yet to take earlier events` };
     Object.assign(post, { path: link.path, isForPool: true });
@@ -152,7 +175,8 @@ function toMember(pool: PoolRuntime, post: Post): Hindrance | undefined {
     if (met === undefined) return undefined;
     Object.assign(post, { path, isForPool: false });
     hindrance ??= met;
-    if (post.count < count) return met;
+    if (met.isOfSchema === true) checkingMembers.set(post, link);
+    if (met.isOfSchema === true || post.count < count) return met;
   }
   const why = `the pool ${path} has no member that is ready`;
   return hindrance ?? { kind: pool.core.isLeaving ? "absent" : "silent", why, isOfStop: pool.core.isLeaving };
@@ -161,8 +185,7 @@ function toMember(pool: PoolRuntime, post: Post): Hindrance | undefined {
 /** Hands a post to a child, or with a null `link` to the parent. */
 function hop(node: NodeRuntime, end: ChildLink | Uplink, link: ChildLink | null, post: Post): Hindrance | undefined {
   if (end.channel === null || link?.isAttached === false) return awaitSession(node, end, link);
-  link?.sendDueDocument?.();
-  const version = link === null ? 0 : orderCall(node.children, link, AS_CALL); // EVR4
+  const version = sendDocument(node, link);
   const delivery = end.isLocal ? end.deliverPending() : "cannot"; // EVR2
   if (delivery === "later") return awaitTurn(node);
   const { channel } = end;
@@ -178,6 +201,12 @@ function hop(node: NodeRuntime, end: ChildLink | Uplink, link: ChildLink | null,
   line.send(post, version);
   post.hasLeftThread = true;
   return undefined;
+}
+
+/** Sends a child the document that is due. Returns the version for which its next post must wait, or 0 (EVR4). */
+export function sendDocument({ children }: NodeRuntime, link: ChildLink | null): number {
+  link?.sendDueDocument?.();
+  return link === null ? 0 : orderCall(children, link, AS_CALL);
 }
 
 interface Peer {
@@ -234,7 +263,8 @@ function awaitSession(node: NodeRuntime, end: LineEnd, link: ChildLink | null): 
   const whenOver = node.needEvents().whenOpened(end.peerPath);
   if (link === null) return { kind: "silent", why: end.absence, whenOver };
   const isComing = !isLeaving && (link.isAwaited || link.state === "opening");
-  const isOfStop = isLeaving && (link.state === "left" || link.isAwaited);
+  const hasLeftSince = isLeaving && link.state === "left" && node.ending.departure.hadBegunAt(link.lastHeardAtMs);
+  const isOfStop = hasLeftSince || (isLeaving && link.isAwaited);
   return { kind: isComing ? "busy" : "absent", why: link.absence, isOfStop, whenOver };
 }
 
