@@ -84,7 +84,7 @@ export function anyMessage(direction: Direction): fc.Arbitrary<Message> {
 
 export type KnownFrame = Omit<Frame, "messages"> & { readonly messages: readonly Message[] };
 
-/** Frames for both paths of the codec: at least a third have only calls, answers and reports. */
+/** Frames for both paths of the codec: at least a third have only calls, answers, posts and reports. */
 export function anyFrame(direction: Direction, messagesMax = 6): fc.Arbitrary<KnownFrame> {
   const mixed = framesOf(anyMessage(direction), messagesMax);
   return fc.oneof(mixed, mixed, anyCallFrame(direction, messagesMax));

@@ -46,10 +46,11 @@ describe.each(DIRECTIONS)("a frame of calls, answers and reports going %s", (dir
 });
 
 const CALLS = ["command.run", "command.reply", "status.request", "status.call", "error.command", "complete.command"];
+const POSTS = ["command.event", "status.event"];
 const REPORTS = ["ack.frame", "ack.alive", "heartbeat.ack", "status.report", "status.data"];
-const FAST_KINDS = KINDS.filter((kind) => [...CALLS, ...REPORTS].includes(kind));
+const FAST_KINDS = KINDS.filter((kind) => [...CALLS, ...POSTS, ...REPORTS].includes(kind));
 
-it("the fast path takes calls, their answers and reports, and no other kind", () => {
+it("the fast path takes calls, their answers, posts and reports, and no other kind", () => {
   const messages = KINDS.flatMap((kind) => fc.sample(messageOf(kind), 1));
   const written = messages.filter((message) => writeCallFrame(frameOf(message)));
   const read = messages.filter((message) =>
