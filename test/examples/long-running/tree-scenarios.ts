@@ -189,7 +189,7 @@ export async function parentOverNats(deployment: Deployment): Promise<void> {
   }
   await deployment.interruptStart("parent.mjs");
   const parent = await deployment.start("parent.mjs");
-  await parent.printed("COORD_COMPLETE");
+  await parent.printed("COORD_STATUS ft-machine@1.send");
   await deployment.outage(nats);
 
   const first = await childOf(parent, "child.mjs");
@@ -198,7 +198,7 @@ export async function parentOverNats(deployment: Deployment): Promise<void> {
   const second = await childOf(parent, "child.mjs", first);
   await parent.printed("child pump ready");
   parent.stdout = "";
-  await parent.printed("COORD_COMPLETE");
+  await parent.printed("COORD_STATUS ft-machine@1.send");
   await parent.stop();
   expect(isRunning(second)).toBe(false);
 }
