@@ -42,7 +42,7 @@ export async function readSequence(
 ): Promise<Sequence> {
   const page: SequencePage = await endpoint.call(path, SEQUENCE, question, within);
   const events = page.events
-    .filter((event) => isWitnessedBy(path, event) && hasValidTypes(event) && !isLookingBy(endpoint.path, event))
+    .filter((event) => isWitnessedBy(path, event) && hasValidEvents(event) && !isLookingBy(endpoint.path, event))
     .slice(-EVENTS_MAX);
   return { ...page, events: events.map((event) => ({ ...event, payload: payloadOf(event) })) };
 }
@@ -54,8 +54,10 @@ function isWitnessedBy(path: string, { from, to, kind, name = "", atMs, snapshot
   return from === path || to === path || (from === parentPath(path) && to === allBelow(from));
 }
 
-function hasValidTypes({ eventTypes = [] }: RecordedEvent): boolean {
-  return Array.isArray(eventTypes) && eventTypes.length <= EVENT_TYPES_MAX && eventTypes.every(isText);
+function hasValidEvents({ eventTypes = [], eventSenders = [] }: RecordedEvent): boolean {
+  return [eventTypes, eventSenders].every(
+    (names) => Array.isArray(names) && names.length <= EVENT_TYPES_MAX && names.every(isText),
+  );
 }
 
 /** The reader's own questions to the services, which a dashboard asks each second. */

@@ -7,6 +7,7 @@ import { list, positiveInteger, record, knownKeys } from "../../base/option-chec
 import type { AllNames } from "../../base/option-names.js";
 import { type MetricName, METRICS } from "./catalogue.js";
 import { readGauges } from "./gauges.js";
+import { isPost } from "./posts.js";
 
 export interface MetricsOptions {
   /** How many parts of a path the label `node` keeps: with 2, `shop.orders.a1` counts as `shop.orders.*`. @default 2 */
@@ -91,9 +92,10 @@ export class Recorder implements Telemetry {
     this.#series = new SeriesTable(options.seriesMax, open);
   }
 
-  readonly begin = ({ kind, name, path, queuedMs = 0 }: Activity): Measurement | undefined => {
+  readonly begin = (activity: Activity): Measurement | undefined => {
+    const { kind, name, path, queuedMs = 0 } = activity;
     const timed = TIMED[kind];
-    if (timed === undefined) return undefined;
+    if (timed === undefined || isPost(activity)) return undefined;
     const node = this.#labelOf(path);
     if (timed.wait !== undefined) this.#series.of(timed.wait, [node, name]).record(queuedMs / 1_000);
     return {

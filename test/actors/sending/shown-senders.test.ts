@@ -8,7 +8,9 @@ import { liveActors } from "../../../src/actors/live/live.js";
 import { callLive, liveKind, sendToActor } from "../../../src/app.js";
 import { type Node, sendToNode } from "../../../src/index.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
-import { MACHINE_SEND, ONE_WAY, SENDERS } from "../../../src/tree/protocol/machine-events.js";
+import { MACHINE_SEND } from "../../../src/tree/protocol/machine-events.js";
+import { encodePayload } from "../../../src/tree/protocol/payload.js";
+import { Post } from "../../../src/tree/protocol/post.js";
 import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
 import { CREATE, note, sender, tree } from "./kit.js";
 
@@ -79,7 +81,7 @@ describe.each(Object.entries(RUNNERS))("a %s machine", (_, run) => {
   });
 });
 
-it("the events of several actors share one call, and each keeps its sender", async () => {
+it("the events of several actors share one post, and each keeps its sender", async () => {
   const calls: string[] = [];
   const authorize = ({ name }: { name: string }): boolean => calls.push(name) > 0;
   const made = await tree({ host: { authorize } });
@@ -169,10 +171,14 @@ it("a claim that cannot be true leaves its event without a sender", async () => 
     await cluster.settle(KindHandle.sendAs(actors(site).of(made.durable), message, CREATE));
     await cluster.settle(LiveKindHandle.sendAs(liveActors(site).of(made.live), message));
   }
-  for (const header of [...claims.map((claim) => JSON.stringify([claim])), "[7]", "[", "{}"]) {
-    const meta = { [ONE_WAY]: "", [SENDERS]: header };
-    await cluster.settle(runtimeOf(site).caller.call("shop.host", MACHINE_SEND, NOTE, { meta }));
+  const lists = [...claims.map((claim) => [claim]), [7], {}].map((list) => encodePayload(list, "senders"));
+  const runtime = runtimeOf(site);
+  for (const senders of [...lists, Uint8Array.of(0x91)]) {
+    const input = encodePayload([NOTE], "events");
+    const message = { path: "shop.host", from: "shop.site", count: 1, input, senders, waitMs: 1_000, restarts: 0 };
+    runtime.needEvents().send(Post.of({ ...message, meta: null, isForPool: false } as never, runtime.core.now()));
   }
+  await made.world.run(1_000);
   const read = reader(made);
   const all = [...(await read.node()), ...(await read.live()), ...(await read.durable())];
   expect(all).toEqual(Array.from({ length: 12 }));

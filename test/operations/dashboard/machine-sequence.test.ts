@@ -211,3 +211,11 @@ test("it counts missing steps in place, and says how many machines it leaves out
   await stage.open("sequence/shop.shipping.many.k7");
   await stage.sees(/Machines elsewhere that were not read: \d+/, DIAGRAM);
 });
+
+test("a node's screen names the sender of each one-way event", async () => {
+  const card = `Messages of ${KITCHEN}`;
+  await stage.open(`node/${KITCHEN}`);
+  await stage.sees(/Nothing yet|\d\.\d{3}/, card);
+  await send(WAITER, "hurry");
+  await stage.sees(`cook, bake from ${WAITER} for ${KITCHEN}`, card);
+});

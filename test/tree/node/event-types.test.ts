@@ -4,7 +4,7 @@ import { createMachine, type InspectionEvent } from "xstate";
 import { machineAt, sendToNode } from "../../../src/index.js";
 import { Inspection } from "../../../src/operations/dashboard/inspector/inspection.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
-import { MACHINE_SEND, ONE_WAY } from "../../../src/tree/protocol/machine-events.js";
+import { MACHINE_SEND } from "../../../src/tree/protocol/machine-events.js";
 import { SEQUENCE, type SequencePage } from "../../../src/tree/protocol/sequence.js";
 import { World } from "./kit.js";
 import { machineNode } from "./machine-nodes.js";
@@ -23,7 +23,8 @@ async function stage({ revealPayloads = false } = {}) {
   const world = new World();
   const arrows: Arrow[] = [];
   const inspect = (event: InspectionEvent): void => {
-    if (event.type === "@xstate.event" && "callId" in event.event) arrows.push(event.event);
+    if (event.type === "@xstate.event" && ("callId" in event.event || "sender" in event.event))
+      arrows.push(event.event);
   };
   const shop = machineNode(world, {
     path: "shop",
@@ -38,8 +39,7 @@ async function stage({ revealPayloads = false } = {}) {
     return (await world.settle(shop.call<SequencePage>("shop.door", SEQUENCE, question))).events;
   };
   await recorded();
-  const sendRaw = (input: unknown, meta = {}) =>
-    world.settle(shop.call("shop.door", MACHINE_SEND, input, { meta }).catch(() => null));
+  const sendRaw = (input: unknown) => world.settle(shop.call("shop.door", MACHINE_SEND, input).catch(() => null));
   return { world, shop, arrows, recorded, sendRaw };
 }
 
@@ -51,7 +51,7 @@ describe("the option inspect", () => {
     expect(JSON.stringify(arrows)).not.toContain("4711");
   });
 
-  test("shows each one-way event of a call, and no answer", async () => {
+  test("shows each one-way event of a post, and no answer", async () => {
     const { world, shop, arrows } = await stage();
     await world.settle(machineAt(shop, "shop").send({ type: "go" }));
     await world.run(100);
@@ -95,15 +95,12 @@ test.for([[null], ["open"], [{ type: 7 }], [{ type: { toString: 1 } }], [{ type:
   },
 );
 
-test("a type is cut and loses its secrets, and a long list of events is counted", async () => {
+test("the type in a call is cut and loses its secrets", async () => {
   const { arrows, recorded, sendRaw } = await stage();
-  const types = ["x".repeat(500), "https://ada:hunter2@example.com", ...Array<string>(298).fill("tick")];
-  const events = types.map((type) => ({ type }));
-  await sendRaw(events, { [ONE_WAY]: "" });
-  const shown = ["x".repeat(100), "https://***@example.com", ...types.slice(2)];
-  expect(arrows.map(({ type }) => type)).toEqual(shown.slice(0, 256));
-  expect(arrows[0]?.detail).toBe("(and 44 more)");
-  expect((await recorded())[0]).toMatchObject({ eventTypes: shown.slice(0, 10), detail: "(and 290 more)" });
+  await sendRaw({ type: `https://ada:hunter2@example.com/${"x".repeat(500)}` });
+  const shown = "https://***@example.com/".padEnd(100, "x");
+  expect(arrows[0]?.type).toBe(shown);
+  expect((await recorded())[0]).toMatchObject({ eventTypes: [shown] });
 });
 
 test("a call that travels in parts appears under the operation's name", async () => {

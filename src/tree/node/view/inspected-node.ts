@@ -9,8 +9,6 @@ import { type AnyActorRef, createActor, type InspectionEvent } from "xstate";
 import { coordinationMachine } from "../../../../machines/node/coordination.js";
 import { compareEpochs } from "../../../../machines/node/epoch.js";
 import { decodeEndNotice } from "../../protocol/end-notice.js";
-import type { Message } from "../../protocol/messages.js";
-import { withoutParts } from "../../protocol/parts.js";
 import { rootOf } from "../../protocol/path.js";
 import { endSubject } from "../../protocol/subjects.js";
 import type { Subscription } from "../../transport/transport.js";
@@ -23,6 +21,7 @@ import type { Inspect } from "../options/options.js";
 import { withViews } from "./actor-views.js";
 import { type InspectedTree, treeOf } from "./inspected-tree.js";
 import type { RunningNode } from "./running-nodes.js";
+import { type ShownMessage, ShownMessages } from "./shown-messages.js";
 
 export interface InspectedNodePort {
   readonly core: NodeCore;
@@ -64,9 +63,10 @@ class InspectedNode implements RunningNode {
     // An inspector reads snapshots during a step, which must not cause another step.
     this.#actor = new NodeActorRef(() => port.userNode, { core, ending, coordinator: { actor }, settleCounts() {} });
     this.view = tree.add(core, this.#actor);
+    const shownMessages = new ShownMessages();
     core.tap = {
       carried: (from, to, messages) => {
-        for (const message of withoutParts(messages)) if (message.kind !== "unknown") this.#carried(from, to, message);
+        for (const shown of shownMessages.of(from, to, messages)) this.#carried(from, to, shown);
       },
       stepped: () => {},
     };
@@ -120,9 +120,10 @@ class InspectedNode implements RunningNode {
     this.#tree.running.delete(this);
   }
 
-  #carried(from: string, to: string, message: Message): void {
+  #carried(from: string, to: string, shown: ShownMessage): void {
+    const { message } = shown;
     const { path, parentPath } = this.core;
-    this.#tree.carried(path, from, to, message);
+    this.#tree.carried(path, from, to, shown);
     if (from === parentPath && message.kind === "init.open") this.#hasParentLeft = false;
     if (from === parentPath && message.kind === "shutdown.leaving") this.#hasParentLeft = true;
     // A returning child may have reported this root as lost.

@@ -81,7 +81,7 @@ function grouped(path: string): string {
 function Arrow({ event, lifelines }: { event: SequenceEvent; lifelines: readonly string[] }) {
   const placeOf = (path: string) => (lifelines.indexOf(grouped(path)) + lifelines.length) % lifelines.length;
   const [from, to] = [placeOf(event.from), placeOf(event.to)];
-  const label = [nameOf(event), event.detail].filter(Boolean).join(" ");
+  const label = [nameOf(event), sendersOf(event), event.detail].filter(Boolean).join(" ");
   const whole = from === to ? label : `${label}, from ${event.from} to ${event.to}`;
   const way = from < to ? "down" : "up";
   return (
@@ -104,17 +104,21 @@ function nameOf(event: SequenceEvent): string {
   return event.snapshot === undefined ? labelsOf(event).join(", ") : event.kind;
 }
 
-function toneOf({ kind, callId, detail }: SequenceEvent): string {
+function sendersOf({ eventSenders = [] }: SequenceEvent): string {
+  return eventSenders.length === 0 ? "" : `from ${[...new Set(eventSenders)].join(", ")}`;
+}
+
+function toneOf({ kind, callId, eventTypes, detail }: SequenceEvent): string {
   if (detail === "(again)") return "plain";
   if (kind.startsWith("error.") || (kind === "command.reply" && detail !== undefined)) return "bad";
-  return callId === undefined ? "plain" : "active";
+  return callId === undefined && eventTypes === undefined ? "plain" : "active";
 }
 
 function Details(event: SequenceEvent) {
-  const { kind, from, to, name, eventTypes, callId, detail, snapshot, payload } = event;
+  const { kind, from, to, name, eventTypes, eventSenders, callId, detail, snapshot, payload } = event;
   return (
     <Dialog title={nameOf(event)}>
-      <Json value={snapshot ?? { kind, from, to, name, eventTypes, callId, detail }} />
+      <Json value={snapshot ?? { kind, from, to, name, eventTypes, eventSenders, callId, detail }} />
       {payload && <PayloadView payload={payload} />}
       <DialogButtons />
     </Dialog>
