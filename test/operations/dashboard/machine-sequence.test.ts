@@ -218,4 +218,6 @@ test("a node's screen names the sender of each one-way event", async () => {
   await stage.sees(/Nothing yet|\d\.\d{3}/, card);
   await send(WAITER, "hurry");
   await stage.sees(`cook, bake from ${WAITER} for ${KITCHEN}`, card);
+  const arrow = stage.page.getByLabel(`cook, bake from ${WAITER}`).last();
+  expect(await arrow.getAttribute("class")).toBe("down active");
 });

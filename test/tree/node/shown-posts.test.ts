@@ -23,7 +23,8 @@ const lobby = createMachine({
   on: {
     go: {
       actions: enqueueActions(({ enqueue, event }) => {
-        for (const each of event["events"] as AnyEventObject[]) enqueue(sendToNode(event["to"] as string, each));
+        const { events, to } = event as AnyEventObject;
+        for (const each of events as AnyEventObject[]) enqueue(sendToNode(to as string, each));
       }),
     },
   },
@@ -41,15 +42,15 @@ async function stage({ isOneThread = false } = {}) {
     if (event === "message.sent" && operation === MACHINE_SEND) traced.push(text);
   };
   const logger = { level: "trace", trace, debug: ignore, info: ignore, warn: ignore, error: ignore };
-  const options = { inspect, logger, revealPayloads: true };
+  const options = { machine: lobby, inspect, logger, revealPayloads: true };
   const doorProcess = world.process();
   const startDoor = async (process = world.process()) => {
-    const node = world.node({ path: "shop.door", machine: lobby, process, ...options });
+    const node = world.node({ path: "shop.door", process, ...options });
     await world.up(node);
     await world.run(1_000);
     return node;
   };
-  const shop = world.node({ path: "shop", machine: lobby, ...options });
+  const shop = world.node({ path: "shop", ...options });
   await world.up(shop);
   if (isOneThread) await world.settle(shop.startChild({ id: "door", machine: lobby }));
   const door = isOneThread ? shop : await startDoor(doorProcess);
