@@ -71,7 +71,8 @@ class LiveOutbox {
     };
     const drop = (error: unknown): void => {
       const wasApplied = OF_THE_VIEW.has(codeOf(error)) && propertyOf(error, "outcome") === "unknown";
-      if (!wasApplied) this.#dropped.note({ target: `${kind}/${id}`, type: typeOf(event), count: 1, why: textOf(error), sender });
+      if (!wasApplied)
+        this.#dropped.note({ target: `${kind}/${id}`, type: typeOf(event), count: 1, why: textOf(error), sender });
     };
     this.#inFlight.add(runDetached(deliver).catch(drop));
   }

@@ -4,7 +4,14 @@
  * waits for an answer gets one.
  */
 import { isUp } from "./layouts.js";
-import { type CommandRun, type EventMessage, type Message, type StatusCall, STATUSES, type StatusRequest } from "./messages.js";
+import {
+  type CommandRun,
+  type EventMessage,
+  type Message,
+  type StatusCall,
+  STATUSES,
+  type StatusRequest,
+} from "./messages.js";
 import { UNDEFINED_PAYLOAD } from "./payload.js";
 
 const FAILED = STATUSES.indexOf("failed");

@@ -79,7 +79,8 @@ function lossesOf({ sent, applications, commandTimeoutMs }: Truth, routes: Route
     if (ownMs !== undefined) nextAppliedMs.set(sender, target, ownMs);
     else {
       const firstSentAfter = (fromMs: number): number =>
-        sent.find((other) => other.sender === sender && other.target === target && other.atMs >= fromMs)?.atMs ?? fromMs;
+        sent.find((other) => other.sender === sender && other.target === target && other.atMs >= fromMs)?.atMs ??
+        fromMs;
       losses.push({ event, route: routes.of(event), deadlineMs: atMs + commandTimeoutMs, overtakenMs, firstSentAfter });
     }
   }

@@ -114,7 +114,8 @@ export class AliasedEvents {
     if ("kind" in stream) return stream;
     if (stream.returning !== null)
       return { kind: "busy", why: "its singleton has moved", whenOver: stream.returning.wakers.add }; // ALE2
-    if (Object.keys(meta ?? {}).length > META_ENTRIES_MAX - 3) return dropPosts(node, [post], { why: "it has too many headers" });
+    if (Object.keys(meta ?? {}).length > META_ENTRIES_MAX - 3)
+      return dropPosts(node, [post], { why: "it has too many headers" });
     post.path = `${stream.destination}.${target}`;
     post.meta = { ...meta, [ALIAS]: `${node.core.path} ${target} ${stream.id} ${stream.count + 1}` };
     const hindrance = this.#isForbidden(post, from) ? undefined : this.#passOn(node, post);
@@ -125,7 +126,8 @@ export class AliasedEvents {
 
   #isForbidden(post: Post, caller: string): boolean {
     const node = this.#node;
-    const refusal = caller === node.core.path ? null : refusalBy(node.core, { caller, path: post.path, name: MACHINE_SEND });
+    const refusal =
+      caller === node.core.path ? null : refusalBy(node.core, { caller, path: post.path, name: MACHINE_SEND });
     if (refusal === null) return false;
     if (!returnsToReplica(node, post, refusal.message, "forbidden")) dropPosts(node, [post], { why: refusal.message });
     return true;
@@ -174,7 +176,8 @@ export class AliasedEvents {
     election.leader = leader;
     election.wasResolved ||= leader !== null;
     election.isEmpty = !election.wasResolved && !owned.isSingleton(id) && !reading.signal.aborted;
-    if (leader === null && !election.isEmpty) await new Promise<void>((resolve) => core.wait(resolve, this.#pauseMs(election)));
+    if (leader === null && !election.isEmpty)
+      await new Promise<void>((resolve) => core.wait(resolve, this.#pauseMs(election)));
     election.readers = null;
     readers.wake();
     if (election.isEmpty) this.#elections.delete(id);
@@ -195,10 +198,12 @@ export class AliasedEvents {
     const { [MISSED]: note = "", [ALIAS]: _, ...headers } = missed.meta as Meta;
     const [from = ""] = note.split(" ", 1);
     const stream = mark === null ? undefined : this.#streams.get(mark.target);
-    if (mark === null || !isPath(from) || !isWithin(node.core.path, from)) return void node.core.drop("parent", "garbled events");
+    if (mark === null || !isPath(from) || !isWithin(node.core.path, from))
+      return void node.core.drop("parent", "garbled events");
     const meta = Object.keys(headers).length === 0 ? null : headers;
     const post = missed.redirected(`${this.#root}.${mark.target}`, from, meta);
-    if (stream?.id !== mark.stream) return dropPosts(node, [post], { why: "later events have followed its singleton's move" });
+    if (stream?.id !== mark.stream)
+      return dropPosts(node, [post], { why: "later events have followed its singleton's move" });
     const election = this.#electionOf(splitTarget(mark.target).childId);
     if (election.leader === stream.destination) election.leader = null;
     election.refusal = note.slice(from.length + 1);

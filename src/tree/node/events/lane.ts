@@ -7,13 +7,7 @@
  * LAN3. Posts that are added while a lane is being emptied wait for the next event-loop iteration, so that a machine
  *       which keeps sending itself events lets timers run.
  */
-import {
-  type Backlog,
-  delaysStop,
-  eventsMaxOf,
-  hasThreadRoom,
-  whyFull,
-} from "../../../../machines/events/waiting.js";
+import { type Backlog, delaysStop, eventsMaxOf, hasThreadRoom, whyFull } from "../../../../machines/events/waiting.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import { runDetached } from "../../../base/async-context.js";
 import { textOf } from "../../../base/mishaps.js";

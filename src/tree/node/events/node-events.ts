@@ -140,7 +140,8 @@ export class NodeEvents implements EventLinePort, LanePort<Post> {
     if (!line.takes(message, post)) return;
     // It may name any sender, who would get the notice.
     if (isConfined && message.isReturned) post.log = node.needLosses();
-    if (message.input.length === 0) return dropPosts(node, [post], { why: "it is larger than what the transport carries" });
+    if (message.input.length === 0)
+      return dropPosts(node, [post], { why: "it is larger than what the transport carries" });
     if (message.isReturned) {
       // Its own events would reach other members under any name.
       if (isConfined && post.isForPool) return dropPosts(node, [post], { why: `${line.peer} has stopped` });

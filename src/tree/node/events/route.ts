@@ -122,7 +122,8 @@ function toChild(node: NodeRuntime, post: Post): Hindrance | undefined {
   const id = path.slice(core.path.length + 1, dot === -1 ? undefined : dot);
   if (id === CLIENTS_ID) return refuse(node, post, "that node runs no machine", "forbidden");
   const listed = from === core.path ? "present" : (core.listing?.stateFor(post, id) ?? "present");
-  if (listed === "gone") return refuse(node, post, `the child ${id} that it was sent to is no longer listed`, "missing");
+  if (listed === "gone")
+    return refuse(node, post, `the child ${id} that it was sent to is no longer listed`, "missing");
   if (listed === "coming") return { kind: core.isLeaving ? "absent" : "busy", why: "the child has not started yet" };
   const link = node.children.get(id);
   if (link === undefined) return refuse(node, post, noChild(id, core.whyNoChildJoins).message, "missing"); // EVR3
@@ -218,7 +219,9 @@ interface Peer {
 /** Returns null unless the other end of the session is a node with our clock. */
 function peerOf({ core }: NodeRuntime, end: LineEnd, { session }: Channel, isParent: boolean): Peer | null {
   const node = nodesWithBoot(core, end.peerBoot).findLast(({ path }) => path === end.peerPath)?.owner as
-    NodeRuntime | null | undefined;
+    | NodeRuntime
+    | null
+    | undefined;
   if (!node) return null;
   const link = isParent ? node.children.linkWithSession(lastToken(core.path), session) : null;
   if (link === undefined || (link === null && node.uplink?.channel?.session !== session)) return null;
