@@ -113,10 +113,10 @@ export function toParent(node: NodeRuntime, post: Post): Hindrance | undefined {
 function toChild(node: NodeRuntime, post: Post): Hindrance | undefined {
   const { core } = node;
   const { path, from } = post;
-  if (post.meta?.[ALIAS] !== undefined && node.work.aliases !== null && node.needEvents().aliased.misses(post)) return;
-  const isFromOutside = !isWithin(core.path, from);
+  if (post.meta?.[ALIAS] !== undefined && node.work.aliases !== null && node.needEvents().aliased.misses(post))
+    return undefined;
   if (node.hasLeftLines) return stopping(node);
-  const refusal = isFromOutside && post.acceptedBy !== node ? notWorking(node) : undefined;
+  const refusal = !isWithin(core.path, from) && post.acceptedBy !== node ? notWorking(node) : undefined;
   if (refusal !== undefined) return refusal;
   const dot = path.indexOf(".", core.path.length + 1);
   const id = path.slice(core.path.length + 1, dot === -1 ? undefined : dot);
@@ -127,13 +127,19 @@ function toChild(node: NodeRuntime, post: Post): Hindrance | undefined {
   if (listed === "coming") return { kind: core.isLeaving ? "absent" : "busy", why: "the child has not started yet" };
   const link = node.children.get(id);
   if (link === undefined) return refuse(node, post, noChild(id, core.whyNoChildJoins).message, "missing"); // EVR3
-  if (link.isAwaited) node.owned.hurry(id, from === core.path ? "event" : "call");
+  return toLink(node, link, post);
+}
+
+function toLink(node: NodeRuntime, link: ChildLink, post: Post): Hindrance | undefined {
+  const { core } = node;
+  const { path, from } = post;
+  if (link.isAwaited) node.owned.hurry(link.id, from === core.path ? "event" : "call");
   if (link.isOpen && node.isWithdrawn) return { kind: "absent", why: node.notReady().message };
   if (!link.isLocal) {
     // A replica that has given up its singleton must get the post, to send it back.
-    if (link.refuses(dot === -1 ? "" : path) && link.isOpen && post.meta?.[ALIAS] === undefined)
+    if (link.refuses(path === link.path ? "" : path) && link.isOpen && post.meta?.[ALIAS] === undefined)
       return { kind: "absent", why: `${link.path} takes no new events: it is stopping, or drains`, isOfStop: true };
-    if (isFromOutside && !node.leaseChain.permitsRelay(post, link)) return awaitLease(node); // LSC5
+    if (!isWithin(core.path, from) && !node.leaseChain.permitsRelay(post, link)) return awaitLease(node); // LSC5
   }
   return hop(node, link, link, post);
 }
