@@ -59,14 +59,14 @@ export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
     replace: "entry, callback), delayMs / 2)",
   }),
   known("waiting-events-reversed", "a machine's latest event leaves first", ["machines", "events out of order"], {
-    file: "src/tree/node/machine/events/event-queue.ts",
-    find: "this.#events.push(",
-    replace: "this.#events.unshift(",
+    file: "src/tree/protocol/post.ts",
+    find: "(this.#events ??= []).push(",
+    replace: "(this.#events ??= []).unshift(",
   }),
   known("waiting-events-doubled", "a machine's event is sent twice", ["machines", "repeated events to the parent"], {
-    file: "src/tree/node/machine/events/event-queue.ts",
-    find: "this.#events.push(queued)",
-    replace: "this.#events.push(queued, queued)",
+    file: "src/tree/protocol/post.ts",
+    find: "(this.#events ??= []).push(event);",
+    replace: "(this.#events ??= []).push(event, event), this.count++;",
   }),
   known(
     "done-told-as-down",
@@ -80,8 +80,8 @@ export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
   ),
   known("events-reach-200-children", "a step's events reach only 200 targets", ["lists", "lost events to kept jobs"], {
     file: "src/tree/node/machine/events/outbox.ts",
-    find: "this.#unsent.splice(0)",
-    replace: "this.#unsent.splice(0).slice(0, 200)",
+    find: "for (const lane of due)",
+    replace: "for (const lane of due.slice(0, 200))",
   }),
   known("stop-skips-hooks", "a stop calls no stop hook", ["stops", "stop hooks in time"], {
     file: "src/tree/node/core/hooks.ts",

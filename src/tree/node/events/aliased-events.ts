@@ -199,7 +199,7 @@ export class AliasedEvents {
     const [from = ""] = note.split(" ", 1);
     const stream = mark === null ? undefined : this.#streams.get(mark.target);
     if (mark === null || !isPath(from) || !isWithin(node.core.path, from))
-      return void node.core.drop("parent", "garbled events");
+      return dropPosts(node, [missed], { why: "its headers are garbled" });
     const meta = Object.keys(headers).length === 0 ? null : headers;
     const post = missed.redirected(`${this.#root}.${mark.target}`, from, meta);
     if (stream?.id !== mark.stream)

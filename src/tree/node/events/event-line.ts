@@ -134,7 +134,7 @@ export class EventLine implements SessionEvents {
     const message = new OutgoingEvents(this.#port.node.core, this.direction, sent.post, sent.number);
     message.minSyncVersion = minSyncVersion;
     message.isReturned = sent.isReturned;
-    channel.send(message as EventMessage, true);
+    channel.send(message, true);
     sent.seq = channel.sentSeq;
     return channel;
   }

@@ -101,7 +101,7 @@ export function route(node: NodeRuntime, post: Post): Hindrance | undefined {
   return isAlias && !isNotice(post) ? node.needEvents().aliased.send(post) : toParent(node, post);
 }
 
-export function toParent(node: NodeRuntime, post: Post): Hindrance | undefined {
+function toParent(node: NodeRuntime, post: Post): Hindrance | undefined {
   const { core, uplink } = node;
   if (uplink === null)
     return refuse(node, post, `${post.path} is not in the tree of ${core.path}: paths begin with its root`, "missing");
