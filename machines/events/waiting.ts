@@ -45,7 +45,9 @@ export function eventsMaxOf({ isCounted, hindrance }: Backlog): number {
 /** Returns why no further event may wait, or null if one may. */
 export function whyFull(backlog: Backlog): string | null {
   const { count, bytes } = backlog;
-  if (count >= eventsMaxOf(backlog) || bytes >= LANE_BYTES_MAX) return `${count} events wait for that node already`;
+  if (count >= eventsMaxOf(backlog)) return `${count} events wait for that node already`;
+  if (bytes >= LANE_BYTES_MAX)
+    return `${count} events wait for that node already, and take ${LANE_BYTES_MAX / MIB} MiB`;
   return hasThreadRoom(backlog) ? null : "too many events wait in this process already";
 }
 

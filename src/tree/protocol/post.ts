@@ -1,7 +1,9 @@
 /** A _post_ is some events of one machine for one other, on their way. `node/events/route.ts` moves it. */
 import type { HindranceKind } from "../../../machines/events/waiting.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
+import { ALIAS } from "./machine-events.js";
 import type { EventMessage, Message, Meta, UnknownMessage } from "./messages.js";
+import { parentPath, rootOf } from "./path.js";
 import { decodeOrNull, encodePayload, UNDEFINED_PAYLOAD } from "./payload.js";
 
 export const POST_EVENTS_MAX = 256;
@@ -106,6 +108,13 @@ export class Post {
     return post;
   }
 
+  /** The target as its sender has named it: a pool or an alias, and not the node that was chosen. */
+  get address(): string {
+    const [, singleton] = this.meta?.[ALIAS]?.split(" ", 2) ?? [];
+    if (singleton !== undefined) return `${rootOf(this.path)}.${singleton}`;
+    return (this.isForPool ? parentPath(this.path) : null) ?? this.path;
+  }
+
   get eventBytes(): number {
     return this.bytes - POST_BYTES;
   }
@@ -181,7 +190,13 @@ export class Post {
   lossOf(why: string): Loss {
     const actor = this.#actorAt(-1);
     const type = typeOf(decoded(this.#list.at(-1)));
-    return { target: this.path, type, count: this.count, why, sender: typeof actor === "string" ? actor : this.from };
+    return {
+      target: this.address,
+      type,
+      count: this.count,
+      why,
+      sender: typeof actor === "string" ? actor : this.from,
+    };
   }
 
   get #rest(): readonly unknown[] {

@@ -78,6 +78,39 @@ describe("no loss is silent", () => {
   });
 });
 
+it("stops a relay quickly while its children keep sending to each other", async () => {
+  const { world, add } = stage({ minDelayMs: 20, maxDelayMs: 20 });
+  const hub = add("hub", { children: [{ id: "a" }, { id: "b" }] });
+  const [a, b] = [add("hub.a", { machine: puppet() }), add("hub.b", { machine: puppet() })];
+  await world.run(5_000);
+  let hasEnded = false;
+  for (let n = 0; n < 100; n++) {
+    if (n === 50) void hub.stop().then(() => (hasEnded = true));
+    tell(a, "hub.b", numbered(1));
+    tell(b, "hub.a", numbered(1));
+    await world.run(10);
+  }
+  expect(hasEnded).toBe(true);
+});
+
+it("gives a target that was silent before the stop a second to come back", async () => {
+  const { world, add } = stage(NEAR);
+  const { heard, machine } = listener();
+  add("hub", { machine });
+  const a = add("hub.a", { machine: puppet() });
+  await world.run(5_000);
+  world.host("hub").pause();
+  for (const event of numbered(20)) {
+    tell(a, "hub", [event]);
+    await world.run(100);
+  }
+  void a.stop();
+  await world.run(700);
+  world.host("hub").resume();
+  await world.run(1_000);
+  expect(heard).toEqual(numbered(20));
+});
+
 it("keeps a backlog from a process that was killed during the sender's outage", async () => {
   const { world, add } = stage(NEAR);
   const { heard, machine } = listener();

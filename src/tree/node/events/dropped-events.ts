@@ -7,11 +7,14 @@ import type { Loss, LossLog } from "../../protocol/post.js";
 import type { OperatedNode } from "../operating/operated-node.js";
 
 const INTERVAL_MS = 60_000;
+const TARGETS_MAX = 6;
 
 interface Drops {
   /** The line names its sender, target, type and reason. */
   readonly latest: Loss;
   readonly count: number;
+  /** The first few that have lost events. */
+  readonly targets: readonly string[];
   /** Of those, the events that may have arrived. */
   readonly unknownCount: number;
   readonly isLowerBound: boolean;
@@ -41,7 +44,10 @@ export class DroppedEvents implements LossLog {
     const level = this.#isExpected(loss) ? (former?.level ?? "info") : "warn";
     // A warning must show a loss that is the reason for it, and as much of it as is known.
     const isWeaker = former !== null && (loss.count === 0 || (level === "warn" && this.#isExpected(loss)));
+    const targets = former?.targets ?? [];
+    const isNamed = targets.length >= TARGETS_MAX || targets.includes(loss.target) || loss.count === 0;
     this.#unlogged = {
+      targets: isNamed ? targets : [...targets, loss.target],
       latest: isWeaker ? former.latest : loss,
       count: (former?.count ?? 0) + loss.count,
       unknownCount: (former?.unknownCount ?? 0) + (loss.isUnknown === true ? loss.count : 0),
@@ -69,11 +75,14 @@ export class DroppedEvents implements LossLog {
   }
 }
 
-function messageOf({ latest, count, unknownCount, isLowerBound }: Drops, path: string): string {
+function messageOf({ latest, count, targets, unknownCount, isLowerBound }: Drops, path: string): string {
   const { sender = path, target, type, why } = latest;
   if (count === 0) return `events on their way through ${target} may be lost, and their number is not known: ${why}`;
   const what = `${type || "an event"}${sender === path || sender.includes("/") ? "" : ` of ${sender}`}`;
-  const others = count === 1 ? "" : ` (and ${count - 1} more)`;
+  const further = targets.filter((each) => each !== target);
+  const also =
+    further.length === 0 ? "" : `, also for ${further.join(", ")}${targets.length < TARGETS_MAX ? "" : ", …"}`;
+  const others = count === 1 ? "" : ` (and ${count - 1} more${also})`;
   const unknown = count === 1 ? "it" : unknownCount === count ? "they" : `${unknownCount} of them`;
   const doubt = unknownCount === 0 ? "" : `; ${unknown} may have arrived`;
   const rest = isLowerBound ? "; an unknown number of further events may be lost" : "";

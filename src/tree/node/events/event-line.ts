@@ -171,7 +171,10 @@ export class EventLine implements SessionEvents {
   /** Whether a stopping node waits for an acknowledgement. */
   get delaysStop(): boolean {
     const channel = this.#channel;
-    return channel !== null && this.#unconfirmed.length > 0 && channel.unansweredMs < SILENCE_AT_STOP_MS;
+    if (channel === null || this.#unconfirmed.length === 0) return false;
+    const { core, ending } = this.#port.node;
+    const isStopYoung = ending.departure.why !== "" && !ending.departure.hadBegunAt(core.now() - SILENCE_AT_STOP_MS);
+    return isStopYoung || channel.unansweredMs < SILENCE_AT_STOP_MS;
   }
 
   askForAck(): void {

@@ -129,9 +129,11 @@ export class Lane<Item extends Post = Post> implements Backlog {
     }
   }
 
-  /** Tries again now, if it waits. */
-  hurry(): void {
-    this.#waiting?.wake();
+  /** Call it when the node begins to stop: a silent target gets its time from now on. */
+  beginStop(): void {
+    if (this.#waiting === null) return;
+    this.#waiting.sinceMs = this.#port.node.core.now();
+    this.#waiting.wake();
   }
 
   /** Tries the posts one after the other. Call it for a new lane, from `schedule`, and to end `HELD`. */

@@ -105,9 +105,12 @@ function toParent(node: NodeRuntime, post: Post): Hindrance | undefined {
   const { core, uplink } = node;
   if (uplink === null)
     return refuse(node, post, `${post.path} is not in the tree of ${core.path}: paths begin with its root`, "missing");
-  const isLate = node.phase === "leaving" && post.from !== core.path && post.acceptedBy !== node;
-  if (isLate || node.hasLeftLines) return stopping(node);
-  return hop(node, uplink, null, post);
+  return isTooLate(node, post) ? stopping(node) : hop(node, uplink, null, post);
+}
+
+/** The last phase of a stop waits for acknowledgements, which would never end while others keep sending. */
+function isTooLate(node: NodeRuntime, { from, acceptedBy }: Post): boolean {
+  return node.hasLeftLines || (node.phase === "leaving" && from !== node.core.path && acceptedBy !== node);
 }
 
 function toChild(node: NodeRuntime, post: Post): Hindrance | undefined {
@@ -115,7 +118,7 @@ function toChild(node: NodeRuntime, post: Post): Hindrance | undefined {
   const { path, from } = post;
   if (post.meta?.[ALIAS] !== undefined && node.work.aliases !== null && node.needEvents().aliased.misses(post))
     return undefined;
-  if (node.hasLeftLines) return stopping(node);
+  if (isTooLate(node, post)) return stopping(node);
   const refusal = !isWithin(core.path, from) && post.acceptedBy !== node ? notWorking(node) : undefined;
   if (refusal !== undefined) return refusal;
   const dot = path.indexOf(".", core.path.length + 1);
@@ -166,7 +169,7 @@ const checkingMembers = new WeakMap<Post, ChildLink>();
 /** Members get the posts in turn. One that is hindered is left out, and gets its turn again. */
 function toMember(pool: PoolRuntime, post: Post): Hindrance | undefined {
   const { path } = post;
-  if (pool.hasLeftLines) return stopping(pool);
+  if (isTooLate(pool, post)) return stopping(pool);
   const events = pool.needEvents();
   const last = events.lastMember;
   let hindrance: Hindrance | undefined;
