@@ -7,7 +7,8 @@ import { cpuMicrosOf } from "../harness/cpu-time.js";
 import { countMessages } from "../harness/nats-traffic.js";
 import { sum } from "../harness/statistics.js";
 import { GROUP_SIZE, type Pace } from "./clients.js";
-import type { Action, Measurable, ProcessSettings, Worker } from "./service-process.js";
+import type { Measurable, ProcessSettings } from "./measurable.js";
+import type { Action, Worker } from "./service-process.js";
 
 export interface Variant {
   readonly name: string;
@@ -37,17 +38,22 @@ export class Deployment implements AsyncDisposable {
   readonly #workers: Worker[] = [];
 
   static async start(variant: Variant, connections: number): Promise<Deployment> {
-    const deployment = new Deployment(variant, await startNatsServer());
+    const deployment = await Deployment.withoutProcesses(variant);
     const groups = Array.from({ length: Math.ceil(connections / GROUP_SIZE) }, (_, index) => `g${index}`);
     try {
-      await deployment.#fork("root", groups);
+      await deployment.fork(PROGRAM, "root", { groups });
       for (let index = 0; index < WORKERS; index++)
-        deployment.#workers.push(await deployment.#fork<Worker>(`worker${index}`, groups));
+        deployment.#workers.push(await deployment.fork<Worker>(PROGRAM, `worker${index}`, { groups }));
       return deployment;
     } catch (error) {
       await deployment[Symbol.asyncDispose]();
       throw error;
     }
+  }
+
+  /** Starts only the server. `fork` adds the processes. */
+  static async withoutProcesses(variant: Variant): Promise<Deployment> {
+    return new Deployment(variant, await startNatsServer());
   }
 
   private constructor(variant: Variant, server: NatsServer) {
@@ -75,10 +81,11 @@ export class Deployment implements AsyncDisposable {
     await together(this.#server, ...this.#processes)[Symbol.asyncDispose]();
   }
 
-  async #fork<Methods extends Measurable>(name: ProcessSettings["name"], groups: readonly string[]): Promise<Methods> {
+  /** Adds a process, whose input is its `ProcessSettings` and `input`. */
+  async fork<Methods extends Measurable>(program: URL, name: string, input: object): Promise<Methods> {
     const { folder, isPlain } = this.variant;
-    const settings: ProcessSettings = { name, folder, isPlain, servers: this.#server.url, groups };
-    const remote = await remoteOf<Methods>(forkProgram(PROGRAM, settings, FLAGS));
+    const settings: ProcessSettings = { name, folder, isPlain, servers: this.#server.url };
+    const remote = await remoteOf<Methods>(forkProgram(program, { ...settings, ...input }, FLAGS));
     this.#processes.push(remote);
     return remote;
   }

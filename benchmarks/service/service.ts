@@ -3,20 +3,25 @@
  *
  * Two workers run a machine for each connection, and the root runs a machine for each group of connections. This build,
  * another build and a plain twin run at the same time, each with its own server, so that a busy machine slows all alike.
+ *
+ * The parts in `traffic.ts` send at full speed instead. Their variants take turns, so they need an idle machine.
  */
 import { forkRemote } from "../app/remote.js";
 import { THIS_BUILD } from "../builds/modules.js";
 import { PREVIOUS_VERSION, previousBuild } from "../builds/previous.js";
-import type { Bench, BenchOptions, Length, Measure, Reading } from "../harness/bench.js";
+import type { Bench, BenchOptions, Goal, Length, Measure, Reading, Subject } from "../harness/bench.js";
 import { GROUP_SIZE } from "./clients.js";
 import { Deployment, type Variant } from "./deployment.js";
 import type { ListsChildren } from "./heap-process.js";
 import { measurePhases, type Plan } from "./phases.js";
+import { FLOOD, measureTraffic, type Traffic, TRAFFIC } from "./traffic.js";
 
 const THIS = "this build";
 const OTHER = "other build";
 const PLAIN = "plain";
+const TWIN: Variant = { name: PLAIN, folder: THIS_BUILD, isPlain: true };
 const HEAP = "a listed child, heap";
+const NO_SLOWER: Goal = { of: "ratio", is: "<=", limit: 1.1, against: OTHER };
 
 const SHORT: Plan = { connections: 300, settleMs: 8_000, idleMs: 20_000, sliceMs: 15_000, slices: 2, warmUpBursts: 0 };
 const PLANS: Readonly<Record<Length, Plan>> = {
@@ -28,19 +33,21 @@ const PLANS: Readonly<Record<Length, Plan>> = {
 export const service: Bench = {
   name: "service",
   question: "What does a whole service cost at a low rate over NATS?",
-  parts: ["load", "heap"],
+  parts: ["load", "heap", ...TRAFFIC.map(({ part }) => part)],
   runs: 1,
   warmUps: 0,
   long: { runs: 3 },
   baseline: PLAIN,
   goals: {
     [`${THIS}, an event, messages`]: { of: "value", is: "<=", limit: 2.5 },
-    [`${THIS}, an idle child's second, CPU`]: { of: "ratio", is: "<=", limit: 1.1, against: OTHER },
-    [`${THIS}, whole service, CPU`]: [
-      { of: "ratio", is: "<=", limit: 3 },
-      { of: "ratio", is: "<=", limit: 1.1, against: OTHER },
-    ],
+    [`${THIS}, an idle child's second, CPU`]: NO_SLOWER,
+    [`${THIS}, whole service, CPU`]: [{ of: "ratio", is: "<=", limit: 3 }, NO_SLOWER],
     [`${THIS}, ${HEAP}`]: { of: "value", is: "<=", limit: 22_000 },
+    ...Object.fromEntries(TRAFFIC.map(({ label }) => [`${THIS}, ${label}, CPU`, NO_SLOWER])),
+    [`${THIS}, ${FLOOD.label}, CPU`]: [
+      { of: "ratio", is: "<=", limit: 1.5 },
+      { of: "ratio", is: "<=", limit: 0.45, against: OTHER },
+    ],
   },
   notes: [
     `The other build is release ${PREVIOUS_VERSION}. The plain twin runs the same machines on XState and nats.js, without supervision or acknowledgements.`,
@@ -48,6 +55,8 @@ export const service: Bench = {
     "CPU time includes the NATS server's, which also counts the messages. Events and new connections are counted without the idle cost. Each new connection replaces an old one, so its figures are those of a connection that comes and goes.",
     "At this rate V8 is still compiling. --long first sends 10,000 values in bursts.",
     "The heap is measured apart, in one process on memoryTransport.",
+    "In flood, large, fanout and levels, one machine sends numbered events in chunks, and waits until each receiver has confirmed a chunk. A missing, repeated or reordered event fails the run. The variants take turns, and each first sends as many events unmeasured.",
+    "flood and large cross the NATS server to a child in another process, in chunks of 1,000 and 10. fanout and levels stay in one thread, in chunks of 10 and 1. The twin has no levels.",
     "--operations sets the number of connections (at least 20), and --minutes the duration of the phase with events.",
   ],
   stage,
@@ -61,12 +70,28 @@ async function stage(options: BenchOptions, measure: Measure): Promise<void> {
   const otherFolder = against ?? (isSmoke ? THIS_BUILD : previousBuild(THIS_BUILD));
   const own: Variant = { name: THIS, folder: THIS_BUILD, isPlain: false, profile };
   const other: Variant = { name: OTHER, folder: otherFolder, isPlain: false };
-  if (part !== "heap") await measure([{ variant: "", measure: () => measureLoad(own, other, planOf(options)) }]);
-  if (part === "load") return;
+  const isWanted = (name: string): boolean => part === undefined || part === name;
+  if (isWanted("load")) await measure([{ variant: "", measure: () => measureLoad(own, other, planOf(options)) }]);
   const children = isSmoke ? 20 : 1_250;
-  await measure(
-    [own, other].map(({ name, folder }) => ({ variant: name, measure: () => measureHeap(folder, children) })),
-  );
+  if (isWanted("heap"))
+    await measure(
+      [own, other].map(({ name, folder }) => ({ variant: name, measure: () => measureHeap(folder, children) })),
+    );
+  for (const traffic of TRAFFIC.filter((each) => isWanted(each.part)))
+    await measure(
+      trafficSubjects(
+        own,
+        other,
+        isSmoke ? { ...traffic, chunks: 1, receivers: Math.min(traffic.receivers, 20) } : traffic,
+      ),
+    );
+}
+
+function trafficSubjects(own: Variant, other: Variant, traffic: Traffic): readonly Subject[] {
+  // The twin has no tree, and so no levels.
+  const rivals = traffic.depth === 1 ? [other, TWIN] : [other];
+  const variants = own.profile === undefined ? [own, ...rivals] : [own];
+  return variants.map((variant) => ({ variant: variant.name, measure: () => measureTraffic(variant, traffic) }));
 }
 
 function planOf({ length, operations, minutes }: BenchOptions): Plan {
@@ -80,7 +105,7 @@ async function measureLoad(own: Variant, other: Variant, plan: Plan): Promise<re
   // A profile counts the waits for a core, so nothing else may run beside it.
   if (own.profile !== undefined) return await measurePhases(first, plan);
   await using second = await Deployment.start(other, plan.connections);
-  await using twin = await Deployment.start({ name: PLAIN, folder: THIS_BUILD, isPlain: true }, plan.connections);
+  await using twin = await Deployment.start(TWIN, plan.connections);
   const readings = await Promise.all([first, second, twin].map((each) => measurePhases(each, plan)));
   return readings.flat();
 }

@@ -61,7 +61,7 @@ export const TREES: Topic = {
       answer:
         "About three and a half times as much as its unsupervised twin on plain XState and nats.js while its connections stay. A connection that comes and goes costs about nine times as much as the twin's.",
       method:
-        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. In a later phase, ten connections a second are replaced, each with its machine. All variants run at once, and CPU time includes the server's. An idle child's cost is a small difference of two readings, so noise can make it negative.",
+        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. In a later phase, ten connections a second are replaced, each with its machine. All variants run at once, and CPU time includes the server's. An idle child's cost is a small difference of two readings, so noise can make it negative. In the parts `flood`, `large`, `fanout` and `levels`, the variants take turns, and one machine sends at full speed in chunks that its receivers confirm. Small events and those of 100 kB cross NATS to another process. The fan-out to 1,000 children and the round trip through six levels stay in one thread.",
       figures: [
         ofService("CPU of the service", "whole service, CPU"),
         ofService("An event", "an event, messages"),
