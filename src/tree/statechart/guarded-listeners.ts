@@ -95,5 +95,5 @@ export function guardInspectorsOf(system: AnyActor["system"]): void {
 }
 
 function inspect(this: object, add: Inspect, observer: Parameters<Inspect>[0]): Subscription {
-  return add(guarded(this, toObserver(observer).next));
+  return add.call(this, guarded(this, toObserver(observer).next));
 }
