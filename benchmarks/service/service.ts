@@ -41,7 +41,11 @@ export const service: Bench = {
   goals: {
     [`${THIS}, an event, messages`]: { of: "value", is: "<=", limit: 2.5 },
     [`${THIS}, an idle child's second, CPU`]: NO_SLOWER,
-    [`${THIS}, whole service, CPU`]: [{ of: "ratio", is: "<=", limit: 3 }, NO_SLOWER],
+    [`${THIS}, whole service, CPU`]: [
+      { of: "ratio", is: "<=", limit: 2 },
+      { of: "ratio", is: "<=", limit: 0.7, against: OTHER },
+    ],
+    [`${THIS}, a new connection, CPU`]: [{ of: "ratio", is: "<=", limit: 5 }, NO_SLOWER],
     [`${THIS}, ${HEAP}`]: { of: "value", is: "<=", limit: 22_000 },
     ...Object.fromEntries(TRAFFIC.map(({ label }) => [`${THIS}, ${label}, CPU`, NO_SLOWER])),
     [`${THIS}, ${FLOOD.label}, CPU`]: [
