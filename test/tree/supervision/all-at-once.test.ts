@@ -7,7 +7,7 @@ import { presentTurn } from "../../../src/base/time/turns.js";
 import { createNode, memoryTransport, type Node, sendToNode, type StartContext } from "../../../src/index.js";
 import { seededRandom } from "../../../src/testing/world/prng.js";
 import { SimulatedClock } from "../../../src/testing/world/simulated-clock.js";
-import { Caller } from "../../../src/tree/node/caller/caller.js";
+import { Lane } from "../../../src/tree/node/events/lane.js";
 import { Reporter } from "../../../src/tree/node/heartbeat/reporter.js";
 import { forever } from "../node/kit.js";
 import { decisionsOf, only } from "./kit.js";
@@ -102,10 +102,7 @@ describe("after a stall", () => {
     for (const id of IDS) await root.startChild({ id, remote: true });
     await clock.advance(2_000);
     const calls = turnCounter(clock);
-    using call = vi.spyOn(Caller.prototype, "call").mockImplementation(() => {
-      calls.note();
-      return forever();
-    });
+    using call = vi.spyOn(Lane.prototype, "run").mockImplementation(calls.note);
     await clock.stall(1_000);
     await clock.advance(0);
     expect(call).toHaveBeenCalledTimes(IDS.length);

@@ -3,7 +3,8 @@
  * post, so the replica learns of a move from a post that comes back. As for calls (`routing/singleton-aliases.ts`), a post
  * for an id that it has neither declared nor resolved is a _guess_: it goes to the root first.
  *
- * A _stream_ is the numbered posts of one replica for one target, as long as they go to one destination.
+ * A _stream_ is the numbered posts of one replica for one target, as long as they go to one destination. Each sender's
+ * guesses are a stream of their own, because a rule may reject one sender and let the next one pass.
  *
  * ALE1. A post that finds no singleton comes back, and so do all later ones of its stream. The leader makes sure of that:
  *       it takes a post only right after its predecessor.
@@ -28,6 +29,7 @@ const STREAMS_MAX = 10_000;
 const RETURN_MS = 2_000;
 const PAUSE_MIN_MS = 5;
 const PAUSE_MAX_MS = 250;
+const READ_CHECK_MS = 500;
 const REASON_LENGTH_MAX = 200;
 
 /** The header `ALIAS`. */
@@ -40,21 +42,26 @@ interface Mark {
 }
 
 interface Stream {
+  readonly key: string;
   readonly id: string;
-  /** The path of a replica, or of the root for a guess. */
+  /** The path of a replica, or of the root for guesses. */
   readonly destination: string;
   count: number;
   /** Null until a post comes back. */
-  returning: { readonly posts: Post[]; readonly wakers: Wakers; cancelTimer: () => void } | null;
+  returning: Returning | null;
 }
 
-/** What is known of an id that is, or may be, a singleton's. */
+interface Returning {
+  readonly posts: Post[];
+  readonly wakers: Wakers;
+  /** Why the latest has come back. */
+  why: string;
+  cancelTimer: () => void;
+}
+
+/** What is known of a singleton. */
 interface Election {
   leader: string | null;
-  wasResolved: boolean;
-  /** Why the root has rejected a guess. It counts once the election has proved to be empty. */
-  refusal: string;
-  isEmpty: boolean;
   /** Null unless the election is being read. */
   readers: Wakers | null;
   misses: number;
@@ -89,9 +96,8 @@ export function returnsToReplica(node: NodeRuntime, post: Post, why: string, cau
 export class AliasedEvents {
   readonly #node: NodeRuntime;
   readonly #root: string;
-  /** By target. */
   readonly #streams = new Map<string, Stream>();
-  /** By id. Senders choose the ids, so an entry for one that is no singleton's does not stay. */
+  /** By the singleton's id. */
   readonly #elections = new Map<string, Election>();
   /** As the leader, by replica and target: the latest post that was let in. */
   readonly #admitted = new Map<string, Mark>();
@@ -109,8 +115,7 @@ export class AliasedEvents {
     const node = this.#node;
     const { path, meta, from } = post;
     const target = splitTarget(path).rest;
-    const stream = this.#streams.get(target) ?? this.#open(target);
-    if (typeof stream === "string") return dropPosts(node, [post], { why: stream });
+    const stream = this.#streamOf(target, from) ?? this.#open(target, from);
     if ("kind" in stream) return stream;
     if (stream.returning !== null)
       return { kind: "busy", why: "its singleton has moved", whenOver: stream.returning.wakers.add }; // ALE2
@@ -133,54 +138,55 @@ export class AliasedEvents {
     return true;
   }
 
-  /** Returns a text if there is no such node. */
-  #open(target: string): Stream | Hindrance | string {
+  /** A sender's guesses come first, because they must all be back before its later posts go to the leader. */
+  #streamOf(target: string, from: string): Stream | undefined {
+    return this.#streams.get(`${target} ${from}`) ?? this.#streams.get(target);
+  }
+
+  #open(target: string, from: string): Stream | Hindrance {
     const { core, owned } = this.#node;
     const id = splitTarget(target).childId;
-    const election = this.#elections.get(id);
-    if (election?.isEmpty === true) return election.refusal;
-    const isGuess = election === undefined && !owned.isSingleton(id);
-    const destination = owned.leads(id) ? core.path : isGuess ? this.#root : (election?.leader ?? null);
+    const isGuess = !this.#elections.has(id) && !owned.isSingleton(id);
+    const destination = isGuess ? this.#root : owned.leads(id) ? core.path : this.#electionOf(id).leader;
     if (destination === null) return this.#awaitLeader(id);
-    const stream = { id: randomId(core.options.random, 12), destination, count: 0, returning: null };
-    rememberLatest(this.#streams, target, stream, STREAMS_MAX);
+    const key = isGuess ? `${target} ${from}` : target;
+    const stream = { key, id: randomId(core.options.random, 12), destination, count: 0, returning: null };
+    rememberLatest(this.#streams, key, stream, STREAMS_MAX);
     return stream;
   }
 
   #electionOf(id: string): Election {
-    const known = this.#elections.get(id);
-    if (known !== undefined) return known;
-    const election = { leader: null, wasResolved: false, refusal: "", isEmpty: false, readers: null, misses: 0 };
-    rememberLatest(this.#elections, id, { ...election, missedAtMs: -Infinity }, STREAMS_MAX);
-    return this.#elections.get(id) as Election;
+    const election = this.#elections.get(id) ?? { leader: null, readers: null, misses: 0, missedAtMs: -Infinity };
+    this.#elections.set(id, election);
+    return election;
   }
 
   #awaitLeader(id: string): Hindrance {
     const election = this.#electionOf(id);
-    if (election.readers === null) void this.#read(id, election, (election.readers = new Wakers()));
+    if (election.readers === null) void this.#refresh(id, election, (election.readers = new Wakers()));
     return { kind: "silent", why: "no replica is known to run the singleton", whenOver: election.readers.add };
   }
 
-  /** A read waits through outages, and fails only if the node ends, or the root hosts no elections. */
-  async #read(id: string, election: Election, readers: Wakers): Promise<void> {
-    const { core, owned } = this.#node;
-    const reading = new AbortController();
-    // A read that nobody needs any more must not delay the node's stop.
-    const check = (): void => {
-      if (readers.isEmpty || core.isOver) reading.abort();
-      else cancelCheck = core.wait(check, PAUSE_MAX_MS + PAUSE_MIN_MS);
-    };
-    let cancelCheck = core.wait(check, PAUSE_MAX_MS + PAUSE_MIN_MS);
-    const leader = (await owned.elections?.leaderOf(id, reading.signal).catch(() => null)) ?? null;
-    cancelCheck();
-    election.leader = leader;
-    election.wasResolved ||= leader !== null;
-    election.isEmpty = !election.wasResolved && !owned.isSingleton(id) && !reading.signal.aborted;
-    if (leader === null && !election.isEmpty)
-      await new Promise<void>((resolve) => core.wait(resolve, this.#pauseMs(election)));
+  async #refresh(id: string, election: Election, readers: Wakers): Promise<void> {
+    const { core } = this.#node;
+    election.leader = await this.#read(id, () => !readers.isEmpty);
+    if (election.leader === null) await new Promise<void>((resolve) => core.wait(resolve, this.#pauseMs(election)));
     election.readers = null;
     readers.wake();
-    if (election.isEmpty) this.#elections.delete(id);
+  }
+
+  /** A read waits through outages. One that nobody needs any more is ended, so that it does not delay the node's stop. */
+  async #read(id: string, isNeeded: () => boolean): Promise<string | null> {
+    const { core, owned } = this.#node;
+    const reading = new AbortController();
+    const check = (): void => {
+      if (core.isOver || !isNeeded()) reading.abort();
+      else cancelCheck = core.wait(check, READ_CHECK_MS);
+    };
+    let cancelCheck = core.wait(check, READ_CHECK_MS);
+    const leader = await owned.elections?.leaderOf(id, reading.signal).catch(() => null);
+    cancelCheck();
+    return leader ?? null;
   }
 
   /** The election may name the old leader for a while, or none. */
@@ -197,34 +203,50 @@ export class AliasedEvents {
     const mark = markOf(missed);
     const { [MISSED]: note = "", [ALIAS]: _, ...headers } = missed.meta as Meta;
     const [from = ""] = note.split(" ", 1);
-    const stream = mark === null ? undefined : this.#streams.get(mark.target);
     if (mark === null || !isPath(from) || !isWithin(node.core.path, from))
       return dropPosts(node, [missed], { why: "its headers are garbled" });
     const meta = Object.keys(headers).length === 0 ? null : headers;
     const post = missed.redirected(`${this.#root}.${mark.target}`, from, meta);
+    const stream = this.#streamOf(mark.target, from);
     if (stream?.id !== mark.stream)
       return dropPosts(node, [post], { why: "later events have followed its singleton's move" });
-    const election = this.#electionOf(splitTarget(mark.target).childId);
-    if (election.leader === stream.destination) election.leader = null;
-    election.refusal = note.slice(from.length + 1);
-    const returning = (stream.returning ??= { posts: [], wakers: new Wakers(), cancelTimer: () => {} });
+    const returning = (stream.returning ??= { posts: [], wakers: new Wakers(), why: "", cancelTimer: () => {} });
     returning.posts.push(post);
-    returning.cancelTimer();
-    const waitMs = mark.number < stream.count ? RETURN_MS : this.#pauseMs(election);
-    const { core, uplink } = node;
-    const restart = (): void => {
-      const mayBeOnItsWay = mark.number < stream.count && uplink?.absence !== "" && core.now() < post.untilMs;
-      if (mayBeOnItsWay && !core.isLeaving && !core.isOver) returning.cancelTimer = core.wait(restart, RETURN_MS);
-      else this.#restart(mark.target, stream);
-    };
-    returning.cancelTimer = core.wait(restart, waitMs);
+    returning.why = note.slice(from.length + 1);
+    this.#awaitRest(stream, returning, mark);
     return undefined;
   }
 
-  #restart(target: string, stream: Stream): void {
-    const { posts, wakers } = stream.returning as NonNullable<Stream["returning"]>;
-    if (this.#streams.get(target) === stream) this.#streams.delete(target);
-    this.#node.needEvents().putBack(posts);
+  #awaitRest(stream: Stream, returning: Returning, { number, target }: Mark): void {
+    const { core, uplink } = this.#node;
+    const id = splitTarget(target).childId;
+    const isLast = number >= stream.count;
+    const { untilMs } = returning.posts.at(-1) as Post;
+    const mayWait = (): boolean => core.now() < untilMs && !core.isLeaving && !core.isOver;
+    const goOn = (): void => {
+      if (!isLast && uplink?.absence !== "" && mayWait()) returning.cancelTimer = core.wait(goOn, RETURN_MS);
+      else if (stream.destination === this.#root) void this.#checkGuess(stream, returning, id, mayWait);
+      else this.#restart(stream, returning);
+    };
+    const election = stream.destination === this.#root ? undefined : this.#electionOf(id);
+    if (election?.leader === stream.destination) election.leader = null;
+    const pauseMs = election === undefined || !isLast ? 0 : this.#pauseMs(election);
+    returning.cancelTimer();
+    returning.cancelTimer = core.wait(goOn, isLast ? pauseMs : RETURN_MS);
+  }
+
+  /** The root's rejection counts if no election has this id. */
+  async #checkGuess(stream: Stream, returning: Returning, id: string, mayWait: () => boolean): Promise<void> {
+    const leader = await this.#read(id, mayWait);
+    if (leader !== null) this.#electionOf(id).leader = leader;
+    else if (!this.#elections.has(id)) dropPosts(this.#node, returning.posts.splice(0), { why: returning.why });
+    this.#restart(stream, returning);
+  }
+
+  #restart(stream: Stream, { posts, wakers, cancelTimer }: Returning): void {
+    cancelTimer();
+    if (this.#streams.get(stream.key) === stream) this.#streams.delete(stream.key);
+    this.#node.needEvents().putBack(posts.splice(0));
     wakers.wakeSoon(this.#node.core.options.clock);
   }
 

@@ -7,7 +7,7 @@
 import * as rules from "../../../../machines/events/line.js";
 import { HINDRANCE_KINDS, SILENCE_AT_STOP_MS } from "../../../../machines/events/waiting.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../../protocol/messages.js";
-import { parentPath } from "../../protocol/path.js";
+import { lastToken, parentPath } from "../../protocol/path.js";
 import type { Hindrance, Post } from "../../protocol/post.js";
 import type { Channel } from "../../session/channel.js";
 import type { LineEnd, SessionEvents } from "../core/line-end.js";
@@ -220,6 +220,7 @@ export class EventLine implements SessionEvents {
     for (const post of posts) {
       if (post.isForPool) post.path = parentPath(post.path) ?? "";
       post.isForPool = false;
+      if (this.direction === "down") this.#port.node.core.listing?.tie(post, lastToken(this.peer));
     }
     this.#port.putBack(posts);
   }

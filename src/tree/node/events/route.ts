@@ -124,7 +124,7 @@ function toChild(node: NodeRuntime, post: Post): Hindrance | undefined {
   const dot = path.indexOf(".", core.path.length + 1);
   const id = path.slice(core.path.length + 1, dot === -1 ? undefined : dot);
   if (id === CLIENTS_ID) return refuse(node, post, "that node runs no machine", "forbidden");
-  const listed = from === core.path ? "present" : (core.listing?.stateFor(post, id) ?? "present");
+  const listed = core.listing?.stateFor(post, id, from === core.path) ?? "present";
   if (listed === "gone")
     return refuse(node, post, `the child ${id} that it was sent to is no longer listed`, "missing");
   if (listed === "coming") return { kind: core.isLeaving ? "absent" : "busy", why: "the child has not started yet" };
