@@ -8,6 +8,8 @@ export interface SessionEvents {
   acknowledged(): void;
   /** Call it before the session's channel is closed. */
   closing(): void;
+  /** Whether posts for this target may still come back from the peer. */
+  mayReturn(target: string): boolean;
   /** The peer ends, and has taken the posts up to this number. */
   peerLeaves(takenNumber: number): void;
 }

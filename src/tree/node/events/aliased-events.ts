@@ -20,7 +20,7 @@ import type { Meta } from "../../protocol/messages.js";
 import { isPath, isWithin, rootOf, splitTarget } from "../../protocol/path.js";
 import type { Hindrance, Post } from "../../protocol/post.js";
 import { refusalBy } from "../routing/authorization.js";
-import type { NodeRuntime } from "../runtime.js";
+import type { EventNode } from "./event-node.js";
 import { dropPosts } from "./losses.js";
 import { Wakers } from "./wakers.js";
 
@@ -82,7 +82,7 @@ export function replicaOf(post: Post): string | null {
  * Sends a post back that this node rejects, if another destination may take it (ALE1). An unknown node below the singleton
  * is no miss. `authorize` may allow a singleton's real path and reject its alias.
  */
-export function returnsToReplica(node: NodeRuntime, post: Post, why: string, cause: "forbidden" | "missing"): boolean {
+export function returnsToReplica(node: EventNode, post: Post, why: string, cause: "forbidden" | "missing"): boolean {
   const mark = markOf(post);
   if (mark === null || post.meta?.[MISSED] !== undefined) return false;
   const destination = post.path.slice(0, -mark.target.length - 1);
@@ -94,16 +94,16 @@ export function returnsToReplica(node: NodeRuntime, post: Post, why: string, cau
 }
 
 export class AliasedEvents {
-  readonly #node: NodeRuntime;
+  readonly #node: EventNode;
   readonly #root: string;
   readonly #streams = new Map<string, Stream>();
   /** By the singleton's id. */
   readonly #elections = new Map<string, Election>();
   /** As the leader, by replica and target: the latest post that was let in. */
   readonly #admitted = new Map<string, Mark>();
-  readonly #passOn: (node: NodeRuntime, post: Post) => Hindrance | undefined;
+  readonly #passOn: (node: EventNode, post: Post) => Hindrance | undefined;
 
-  constructor(node: NodeRuntime, passOn: (node: NodeRuntime, post: Post) => Hindrance | undefined) {
+  constructor(node: EventNode, passOn: (node: EventNode, post: Post) => Hindrance | undefined) {
     this.#node = node;
     this.#passOn = passOn;
     this.#root = rootOf(node.core.path);

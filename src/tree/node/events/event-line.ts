@@ -11,7 +11,7 @@ import { lastToken, parentPath } from "../../protocol/path.js";
 import type { Hindrance, Post } from "../../protocol/post.js";
 import type { Channel } from "../../session/channel.js";
 import type { LineEnd, SessionEvents } from "../core/line-end.js";
-import type { NodeRuntime } from "../runtime.js";
+import type { EventNode } from "./event-node.js";
 import { OutgoingEvents } from "./event-message.js";
 import { threadOf } from "./lane.js";
 import { dropPosts } from "./losses.js";
@@ -20,7 +20,7 @@ import { Wakers } from "./wakers.js";
 const REASON_LENGTH_MAX = 200;
 
 export interface EventLinePort {
-  readonly node: NodeRuntime;
+  readonly node: EventNode;
   /** Numbers count for the node, because a peer may remember a line that this end has forgotten. */
   nextNumber(): number;
   putBack(posts: readonly Post[]): void;

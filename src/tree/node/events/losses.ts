@@ -7,7 +7,7 @@
 import { propertyOf, textOf } from "../../../base/mishaps.js";
 import { DROPPED, MISSED } from "../../protocol/machine-events.js";
 import { type Loss, Post } from "../../protocol/post.js";
-import type { NodeRuntime } from "../runtime.js";
+import type { EventNode } from "./event-node.js";
 
 const FIELD_LENGTH_MAX = 1_000;
 const NOTICE_HEADERS = { [DROPPED]: "" };
@@ -19,12 +19,12 @@ export function isNotice({ meta }: Post): boolean {
 }
 
 /** While a tree stops, its nodes often miss each other's last events. So does a stopping machine that sends to itself. */
-export function isPartOfStop({ core, ending }: NodeRuntime, { isOfStop, target }: Loss): boolean {
+export function isPartOfStop({ core, ending }: EventNode, { isOfStop, target }: Loss): boolean {
   return isOfStop === true && core.isLeaving && (ending.departure.isTree || target === core.path);
 }
 
 /** Reports posts whose way ends at this node. Neighbours of one sender and target make one report. */
-export function dropPosts(node: NodeRuntime, posts: readonly Post[], cause: Cause): undefined {
+export function dropPosts(node: EventNode, posts: readonly Post[], cause: Cause): undefined {
   let count = 0;
   for (const [at, post] of posts.entries()) {
     post.whyDropped = cause.why;
@@ -42,7 +42,7 @@ export function dropPosts(node: NodeRuntime, posts: readonly Post[], cause: Caus
 }
 
 /** Reports the loss of some of a post's events. */
-export function reportLoss(node: NodeRuntime, post: Post, loss: Loss): void {
+export function reportLoss(node: EventNode, post: Post, loss: Loss): void {
   const { core } = node;
   if (post.log?.isOpen === true) return post.log.note(loss);
   const hasNoReader = post.log !== null || post.meta?.[MISSED] !== undefined;
@@ -55,7 +55,7 @@ export function reportLoss(node: NodeRuntime, post: Post, loss: Loss): void {
 }
 
 /** `isUnknown` says that another node may have logged it too. Any process may have written a notice. */
-export function logNotice(node: NodeRuntime, { first: notice }: Post, isUnknown = false): undefined {
+export function logNotice(node: EventNode, { first: notice }: Post, isUnknown = false): undefined {
   const text = (name: keyof Loss): string => cut(propertyOf(notice, name));
   const flag = (name: keyof Loss): boolean => propertyOf(notice, name) === true;
   const count = propertyOf(notice, "count");

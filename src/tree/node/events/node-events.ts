@@ -18,7 +18,7 @@ import { grantOf } from "../core/grant-of.js";
 import type { LineEnd } from "../core/line-end.js";
 import { addServiceToCore } from "../core/services.js";
 import { waitUntil } from "../ending/shutdown.js";
-import type { NodeRuntime } from "../runtime.js";
+import type { EventNode, PostKeeper } from "./event-node.js";
 import { AliasedEvents, replicaOf } from "./aliased-events.js";
 import { EventLine, type EventLinePort } from "./event-line.js";
 import { Lane, type LanePort } from "./lane.js";
@@ -36,8 +36,8 @@ interface KeptArrival extends Arrival, Size {
   readonly path: string;
 }
 
-export class NodeEvents implements EventLinePort, LanePort<Post> {
-  readonly node: NodeRuntime;
+export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
+  readonly node: EventNode;
   /** The node gives them back at its end. */
   readonly dropsAtStop = false;
   readonly isCounted = true;
@@ -54,7 +54,7 @@ export class NodeEvents implements EventLinePort, LanePort<Post> {
   #aliased: AliasedEvents | null = null;
   #number = 0;
 
-  constructor(node: NodeRuntime) {
+  constructor(node: EventNode) {
     this.node = node;
     const { core } = node;
     core.lines = this;
@@ -82,10 +82,17 @@ export class NodeEvents implements EventLinePort, LanePort<Post> {
     return line;
   }
 
-  /** Whether the older process of a handover may still give back posts for this target. */
-  awaitsPredecessor(line: EventLine, target: string): boolean {
+  /** Sends a post as a message. The older process of a handover may still give back earlier ones. */
+  transmit(end: LineEnd, post: Post, minSyncVersion: number): Hindrance | undefined {
+    const line = this.lineOf(end);
+    const hindrance = line.hindranceFor(post.path);
+    if (hindrance !== undefined) return hindrance;
     const lines = this.#lines.get(line.peer) as EventLine[];
-    return lines.length > 1 && lines.some((other) => other !== line && other.mayReturn(target));
+    if (lines.length > 1 && lines.some((other) => other !== line && other.mayReturn(post.path)))
+      return { kind: "busy", why: `${line.peer} is being replaced` };
+    line.send(post, minSyncVersion);
+    post.hasLeftThread = true;
+    return undefined;
   }
 
   forget(line: EventLine): void {

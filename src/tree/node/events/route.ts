@@ -22,12 +22,10 @@ import type { ChildLink } from "../children/child-link.js";
 import { grantOf } from "../core/grant-of.js";
 import type { LineEnd } from "../core/line-end.js";
 import type { Uplink } from "../parent/uplink.js";
-import type { PoolRuntime } from "../pool-runtime.js";
 import { isFromAbove, refusalBy } from "../routing/authorization.js";
 import { confineEvents } from "../routing/confinement.js";
-import type { NodeRuntime } from "../runtime.js";
+import type { EventNode, PoolNode } from "./event-node.js";
 import { returnsToReplica } from "./aliased-events.js";
-import type { EventLine } from "./event-line.js";
 import { OutgoingEvents } from "./event-message.js";
 import { dropPosts, isNotice, logNotice } from "./losses.js";
 
@@ -42,7 +40,7 @@ export interface Passage {
 }
 
 /** Applies the node's rules to a post from this child, or from the parent. Returns false if the post was dropped. */
-export function admit(node: NodeRuntime, link: ChildLink | null, post: Post, passage: Passage): boolean {
+export function admit(node: EventNode, link: ChildLink | null, post: Post, passage: Passage): boolean {
   const { core, childRuns } = node;
   if (core.options.confine !== null || core.options.authorize !== null) {
     const why = isNotice(post) ? whyNoNotice(node, link, post) : whyForbidden(node, link, post);
@@ -58,7 +56,7 @@ export function admit(node: NodeRuntime, link: ChildLink | null, post: Post, pas
   return passage.release !== undefined;
 }
 
-function whyForbidden(node: NodeRuntime, link: ChildLink | null, post: Post): string | null {
+function whyForbidden(node: EventNode, link: ChildLink | null, post: Post): string | null {
   const { core, work } = node;
   const { from: caller, path, meta } = post;
   const refusal = link && confineEvents(core, link, post);
@@ -74,25 +72,25 @@ function whyForbidden(node: NodeRuntime, link: ChildLink | null, post: Post): st
 }
 
 /** A notice writes into another node's log. So it passes no rule, unless it goes back the way that events have come. */
-function whyNoNotice({ core, events }: NodeRuntime, link: ChildLink | null, { from, path }: Post): string | null {
+function whyNoNotice({ core, events }: EventNode, link: ChildLink | null, { from, path }: Post): string | null {
   if (path === core.path || (link === null && isFromAbove(core, from))) return null;
   const isConfined = link !== null && core.options.confine !== null && grantOf(core, link.id) !== null;
   const isExpected = !isConfined && (core.options.authorize === null || events?.senders.has(path) === true);
   return isExpected ? null : "a rule keeps it back";
 }
 
-function refuse(node: NodeRuntime, post: Post, why: string, cause: "forbidden" | "missing"): undefined {
+function refuse(node: EventNode, post: Post, why: string, cause: "forbidden" | "missing"): undefined {
   if (post.meta?.[ALIAS] !== undefined && returnsToReplica(node, post, why, cause)) return undefined;
   return dropPosts(node, [post], { why, isOfStop: cause === "missing" && node.core.isLeaving });
 }
 
 /** Moves a post on that is in no lane of this node. */
-export function passOn(node: NodeRuntime, post: Post): Hindrance | undefined {
+export function passOn(node: EventNode, post: Post): Hindrance | undefined {
   return node.events?.laneOf(post)?.behind ?? route(node, post); // EVR2
 }
 
 /** Moves a post on from this node. Returns nothing if the post has gone on, or was dropped (EVR1). */
-export function route(node: NodeRuntime, post: Post): Hindrance | undefined {
+export function route(node: EventNode, post: Post): Hindrance | undefined {
   const { core, work } = node;
   const { path } = post;
   if (path === core.path) return arrive(node, post);
@@ -101,7 +99,7 @@ export function route(node: NodeRuntime, post: Post): Hindrance | undefined {
   return isAlias && !isNotice(post) ? node.needEvents().aliased.send(post) : toParent(node, post);
 }
 
-function toParent(node: NodeRuntime, post: Post): Hindrance | undefined {
+function toParent(node: EventNode, post: Post): Hindrance | undefined {
   const { core, uplink } = node;
   if (uplink === null)
     return refuse(node, post, `${post.path} is not in the tree of ${core.path}: paths begin with its root`, "missing");
@@ -109,11 +107,11 @@ function toParent(node: NodeRuntime, post: Post): Hindrance | undefined {
 }
 
 /** The last phase of a stop waits for acknowledgements, which would never end while others keep sending. */
-function isTooLate(node: NodeRuntime, { from, acceptedBy }: Post): boolean {
+function isTooLate(node: EventNode, { from, acceptedBy }: Post): boolean {
   return node.hasLeftLines || (node.phase === "leaving" && from !== node.core.path && acceptedBy !== node);
 }
 
-function toChild(node: NodeRuntime, post: Post): Hindrance | undefined {
+function toChild(node: EventNode, post: Post): Hindrance | undefined {
   const { core } = node;
   const { path, from } = post;
   if (post.meta?.[ALIAS] !== undefined && node.work.aliases !== null && node.needEvents().aliased.misses(post))
@@ -133,7 +131,7 @@ function toChild(node: NodeRuntime, post: Post): Hindrance | undefined {
   return toLink(node, link, post);
 }
 
-function toLink(node: NodeRuntime, link: ChildLink, post: Post): Hindrance | undefined {
+function toLink(node: EventNode, link: ChildLink, post: Post): Hindrance | undefined {
   const { core } = node;
   const { path, from } = post;
   if (link.isAwaited) node.owned.hurry(link.id, from === core.path ? "event" : "call");
@@ -147,11 +145,11 @@ function toLink(node: NodeRuntime, link: ChildLink, post: Post): Hindrance | und
   return hop(node, link, link, post);
 }
 
-function arrive(node: NodeRuntime, post: Post): Hindrance | undefined {
+function arrive(node: EventNode, post: Post): Hindrance | undefined {
   const { core } = node;
   if (post.meta !== null && isNotice(post)) return logNotice(node, post);
   if (post.meta?.[MISSED] !== undefined) return node.needEvents().aliased.cameBack(post);
-  if (node.isPool) return toMember(node as PoolRuntime, post);
+  if (node.isPool) return toMember(node as PoolNode, post);
   if (core.machine === null) return refuse(node, post, "that node runs no machine", "forbidden");
   if (post.acceptedBy !== node || node.phase !== "stopping") {
     const refusal = notWorking(node);
@@ -167,7 +165,7 @@ function arrive(node: NodeRuntime, post: Post): Hindrance | undefined {
 const checkingMembers = new WeakMap<Post, ChildLink>();
 
 /** Members get the posts in turn. One that is hindered is left out, and gets its turn again. */
-function toMember(pool: PoolRuntime, post: Post): Hindrance | undefined {
+function toMember(pool: PoolNode, post: Post): Hindrance | undefined {
   const { path } = post;
   if (isTooLate(pool, post)) return stopping(pool);
   const events = pool.needEvents();
@@ -176,12 +174,12 @@ function toMember(pool: PoolRuntime, post: Post): Hindrance | undefined {
   const checker = checkingMembers.get(post);
   checkingMembers.delete(post);
   for (const link of checker?.isAttached === true ? [checker] : pool.membersInTurn()) {
-    if (last !== null && last !== link && (last.events as EventLine | null)?.mayReturn(last.path) === true)
+    if (last !== null && last !== link && last.events?.mayReturn(last.path) === true)
       return { kind: "busy", why: `${last.path} has yet to take earlier events` };
     Object.assign(post, { path: link.path, isForPool: true });
     const { count } = post;
     const met = hop(pool, link, link, post);
-    if (pool.pool.options.serving === "one") events.lastMember = link;
+    if (pool.isServedByOne) events.lastMember = link;
     if (met === undefined) return undefined;
     Object.assign(post, { path, isForPool: false });
     hindrance ??= met;
@@ -193,7 +191,7 @@ function toMember(pool: PoolRuntime, post: Post): Hindrance | undefined {
 }
 
 /** Hands a post to a child, or with a null `link` to the parent. */
-function hop(node: NodeRuntime, end: ChildLink | Uplink, link: ChildLink | null, post: Post): Hindrance | undefined {
+function hop(node: EventNode, end: ChildLink | Uplink, link: ChildLink | null, post: Post): Hindrance | undefined {
   if (end.channel === null || link?.isAttached === false) return awaitSession(node, end, link);
   const version = sendDocument(node, link);
   const delivery = end.isLocal ? end.deliverPending() : "cannot"; // EVR2
@@ -203,32 +201,25 @@ function hop(node: NodeRuntime, end: ChildLink | Uplink, link: ChildLink | null,
   const peer = delivery === "done" ? peerOf(node, end, channel, link === null) : null;
   if (peer !== null) return hopWithinThread(node, peer, post, version);
   if (!channel.isFullPeer) return refuse(node, post, "that node runs no machine", "forbidden");
-  const events = node.needEvents();
-  const line = events.lineOf(end);
-  const hindrance = line.hindranceFor(post.path);
-  if (hindrance !== undefined) return hindrance;
-  if (events.awaitsPredecessor(line, post.path)) return { kind: "busy", why: `${line.peer} is being replaced` };
-  line.send(post, version);
-  post.hasLeftThread = true;
-  return undefined;
+  return node.needEvents().transmit(end, post, version);
 }
 
 /** Sends a child the document that is due. Returns the version for which its next post must wait, or 0 (EVR4). */
-export function sendDocument({ children }: NodeRuntime, link: ChildLink | null): number {
+export function sendDocument({ children }: EventNode, link: ChildLink | null): number {
   link?.sendDueDocument?.();
   return link === null ? 0 : orderCall(children, link, AS_CALL);
 }
 
 interface Peer {
-  readonly node: NodeRuntime;
+  readonly node: EventNode;
   /** Its end of the session; null if that is its uplink. */
   readonly link: ChildLink | null;
 }
 
 /** Returns null unless the other end of the session is a node with our clock. */
-function peerOf({ core }: NodeRuntime, end: LineEnd, { session }: Channel, isParent: boolean): Peer | null {
+function peerOf({ core }: EventNode, end: LineEnd, { session }: Channel, isParent: boolean): Peer | null {
   const node = nodesWithBoot(core, end.peerBoot).findLast(({ path }) => path === end.peerPath)?.owner as
-    | NodeRuntime
+    | EventNode
     | null
     | undefined;
   if (!node) return null;
@@ -237,7 +228,7 @@ function peerOf({ core }: NodeRuntime, end: LineEnd, { session }: Channel, isPar
   return { node, link };
 }
 
-function hopWithinThread(from: NodeRuntime, { node, link }: Peer, post: Post, version: number): Hindrance | undefined {
+function hopWithinThread(from: EventNode, { node, link }: Peer, post: Post, version: number): Hindrance | undefined {
   if (from.core.tap !== null || node.core.tap !== null) show(from, node, post, link === null ? "down" : "up");
   const lacksDocument = version === 0 ? undefined : awaitDocument(node, version);
   if (lacksDocument !== undefined) return lacksDocument;
@@ -251,7 +242,7 @@ function hopWithinThread(from: NodeRuntime, { node, link }: Peer, post: Post, ve
 }
 
 /** Shows a hop within the thread as the message that it would be between threads. */
-function show({ core }: NodeRuntime, { core: to }: NodeRuntime, post: Post, direction: "down" | "up"): void {
+function show({ core }: EventNode, { core: to }: EventNode, post: Post, direction: "down" | "up"): void {
   if (post.shownFor?.has(to.path) === true) return;
   (post.shownFor ??= new Set()).add(to.path);
   const messages = [new OutgoingEvents(core, direction, post, 0) as EventMessage];
@@ -261,16 +252,16 @@ function show({ core }: NodeRuntime, { core: to }: NodeRuntime, post: Post, dire
 
 // Hindrances
 
-function stopping({ core }: NodeRuntime): Hindrance {
+function stopping({ core }: EventNode): Hindrance {
   return { kind: "absent", why: `${core.path} is stopping`, isOfStop: true };
 }
 
-function notWorking(node: NodeRuntime): Hindrance | undefined {
+function notWorking(node: EventNode): Hindrance | undefined {
   const refusal = node.refusal();
   return refusal === null ? undefined : { kind: "absent", why: refusal.message, isOfStop: node.phase !== "running" };
 }
 
-function awaitSession(node: NodeRuntime, end: LineEnd, link: ChildLink | null): Hindrance {
+function awaitSession(node: EventNode, end: LineEnd, link: ChildLink | null): Hindrance {
   const { isLeaving } = node.core;
   const whenOver = node.needEvents().whenOpened(end.peerPath);
   if (link === null) return { kind: "silent", why: end.absence, whenOver };
@@ -280,18 +271,18 @@ function awaitSession(node: NodeRuntime, end: LineEnd, link: ChildLink | null): 
   return { kind: isComing ? "busy" : "absent", why: link.absence, isOfStop, whenOver };
 }
 
-function awaitTurn({ core }: NodeRuntime): Hindrance {
+function awaitTurn({ core }: EventNode): Hindrance {
   return { kind: "busy", why: "earlier messages come first", whenOver: (wake) => core.options.clock.defer(wake) };
 }
 
 /** A process that keeps stalling is confirmed only for a moment, which a timer would miss. */
-function awaitLease({ core, leaseChain }: NodeRuntime): Hindrance {
+function awaitLease({ core, leaseChain }: EventNode): Hindrance {
   const why = `the process of ${core.path} has not heard from its parent`;
   return { kind: "silent", why, whenOver: (wake) => leaseChain.whenResumed(wake) };
 }
 
 /** Returns nothing if the node has this version of its parent's document (EVR4). */
-export function awaitDocument({ work, uplink }: NodeRuntime, version: number): Hindrance | undefined {
+export function awaitDocument({ work, uplink }: EventNode, version: number): Hindrance | undefined {
   const { synchronizer } = work;
   const { receivedVersion } = synchronizer;
   if (version <= receivedVersion) return undefined;

@@ -1,0 +1,52 @@
+/** A running node as the path of events sees it. */
+import type { Outcome } from "../../calls/call.js";
+import type { EventMessage, LineMessage, WaitingMessage } from "../../protocol/messages.js";
+import type { Hindrance, LossLog, Post } from "../../protocol/post.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { ChildRuns } from "../children/child-runs.js";
+import type { LineEnd } from "../core/line-end.js";
+import type { Ending } from "../ending/ending.js";
+import type { LeaseChain, Sent } from "../heartbeat/lease-chain.js";
+import type { OperatedNode } from "../operating/operated-node.js";
+import type { Work } from "../work.js";
+
+export interface EventNode extends OperatedNode {
+  readonly work: Work;
+  readonly ending: Ending;
+  readonly leaseChain: LeaseChain;
+  readonly childRuns: ChildRuns | null;
+  readonly isPool: boolean;
+  readonly isWithdrawn: boolean;
+  readonly takesWork: boolean;
+  /** It has told its peers that it takes no more posts. */
+  readonly hasLeftLines: boolean;
+  readonly events: PostKeeper | null;
+  needEvents(): PostKeeper;
+  needLosses(): LossLog;
+  refusal(): Outcome | null;
+  notReady(): Outcome;
+  mayStart(sent: Sent, nowMs: number): boolean;
+}
+
+export interface PoolNode extends EventNode {
+  readonly isServedByOne: boolean;
+  /** The members that may get a post, beginning with the one whose turn it is. */
+  membersInTurn(): Iterable<ChildLink>;
+}
+
+/** What the route and the inboxes need of `NodeEvents`. */
+export interface PostKeeper {
+  readonly senders: Map<string, true>;
+  lastMember: ChildLink | null;
+  readonly aliased: {
+    send(post: Post): Hindrance | undefined;
+    misses(post: Post): boolean;
+    cameBack(post: Post): undefined;
+  };
+  hear(link: ChildLink | null, message: EventMessage | WaitingMessage | LineMessage): void;
+  laneOf(post: Post): { readonly behind: Hindrance } | undefined;
+  send(post: Post): void;
+  putBack(posts: readonly Post[]): void;
+  transmit(end: LineEnd, post: Post, minSyncVersion: number): Hindrance | undefined;
+  whenOpened(peer: string): NonNullable<Hindrance["whenOver"]>;
+}
