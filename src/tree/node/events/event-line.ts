@@ -48,8 +48,6 @@ export class EventLine implements SessionEvents {
   /** Null between two sessions. */
   #end: LineEnd | null = null;
   #unconfirmed: Sent[] = [];
-  /** Of the latest post that was acknowledged. */
-  #confirmedNumber = 0;
   #returned: Post[] = [];
   #isPeerLeaving = false;
   #hasToldRelay = false;
@@ -139,7 +137,7 @@ export class EventLine implements SessionEvents {
     return channel;
   }
 
-  /** The messages of the frame come first, because one of them may say that an acknowledged post was not taken. */
+  /** The messages of the frame come first, because one of them may be a pause. */
   acknowledged(): void {
     this.#heardAtMs = this.#port.node.core.now();
     if (this.#isPruneDue || (this.#unconfirmed.length === 0 && this.#awaitingAck.isEmpty)) return;
@@ -154,8 +152,7 @@ export class EventLine implements SessionEvents {
   #prune(): void {
     const acknowledgedSeq = this.#channel?.acknowledgedSeq ?? -1;
     const firstOpen = this.#unconfirmed.findIndex(({ seq }) => seq > acknowledgedSeq);
-    const confirmed = this.#settle(firstOpen === -1 ? Infinity : firstOpen);
-    this.#confirmedNumber = confirmed.at(-1)?.number ?? this.#confirmedNumber;
+    this.#settle(firstOpen === -1 ? Infinity : firstOpen);
   }
 
   /** Removes so many of the oldest unconfirmed posts, and returns them. */
@@ -207,7 +204,6 @@ export class EventLine implements SessionEvents {
     if (this.#isPeerLeaving) return;
     this.#isPeerLeaving = true;
     const untaken = this.#settle(Infinity).filter(({ number }) => number > takenNumber);
-    if (this.#confirmedNumber > takenNumber) this.#noteUncounted(`${this.peer} was stopping`);
     rules.forgetPauses(this.state);
     this.#putBack(untaken.map(({ post }) => post));
     this.#wakeAll();
@@ -273,6 +269,12 @@ export class EventLine implements SessionEvents {
   leave(): void {
     if (!this.#hasLeft) this.#tellLine({ isLeaving: true });
     this.#hasLeft = true;
+  }
+
+  /** Call it for a post that arrives after `leave`. The peer must not take it for delivered, even if it misses that news. */
+  refuse(): void {
+    this.#channel?.withholdAck();
+    this.leave();
   }
 
   #tellLine({ isRelay = false, isLeaving = false }): void {

@@ -140,8 +140,7 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     const { core } = node;
     const post = Post.of(message, core.now());
     if (!this.#isPossible(link, post, message)) return core.drop(link?.id ?? "parent", "events of another node"); // NEV2
-    // The peer learns from this that the post was not taken.
-    if (node.hasLeftLines) return line.leave();
+    if (node.hasLeftLines) return line.refuse();
     const isConfined = link !== null && core.options.confine !== null && grantOf(core, link.id) !== null;
     if (isConfined) post.untilMs = Math.min(post.untilMs, core.now() + core.options.commandTimeoutMs);
     if (!line.takes(message, post)) return;
