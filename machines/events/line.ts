@@ -83,9 +83,12 @@ export function isWindowFull({ unconfirmedPosts, unconfirmedBytes }: Line): bool
   return unconfirmedPosts >= WINDOW_POSTS || unconfirmedBytes >= WINDOW_BYTES;
 }
 
-/** A peer that has been quiet may have died meanwhile. It gets little, and more once it is heard (EVL5). */
-export function awaitsSignOfLife({ unconfirmedBytes }: Line, quietMs: number): boolean {
-  return unconfirmedBytes >= QUIET_BYTES_MAX && quietMs > QUIET_MS;
+/**
+ * A peer that has been quiet may have died meanwhile. It gets little, and nothing once it owes an answer, until it is
+ * heard (EVL5). `owedMs` is the age of the oldest unconfirmed post, or 0.
+ */
+export function awaitsSignOfLife({ unconfirmedBytes }: Line, quietMs: number, owedMs: number): boolean {
+  return quietMs > QUIET_MS && (owedMs > QUIET_MS || unconfirmedBytes >= QUIET_BYTES_MAX);
 }
 
 /** Returns whether to ask for an acknowledgement now, so that it comes before the window is full. */

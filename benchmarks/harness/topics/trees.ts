@@ -29,7 +29,7 @@ const IDLE_PARENT = "idle parent of 10,000 children over NATS";
 
 /** The label names the release of the saved result, so change it when you save one against another release. */
 function ofService(label: string, reading: string): Figure {
-  return compared(label, "this build", reading, { twin: "plain", "0.11.0": "other build" });
+  return compared(label, "this build", reading, { twin: "plain", "0.12.0": "other build" });
 }
 
 export const TREES: Topic = {
@@ -59,7 +59,7 @@ export const TREES: Topic = {
     {
       name: "service",
       answer:
-        "About three and a half times as much as its unsupervised twin on plain XState and nats.js while its connections stay. A connection that comes and goes costs about nine times as much as the twin's.",
+        "About two and a half times as much as its unsupervised twin on plain XState and nats.js while its connections stay. A flood of events costs about as much as the twin's, and a connection that comes and goes ten times as much.",
       method:
         "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. In a later phase, ten connections a second are replaced, each with its machine. All variants run at once, and CPU time includes the server's. An idle child's cost is a small difference of two readings, so noise can make it negative. In the parts `flood`, `large`, `fanout` and `levels`, the variants take turns, and one machine sends at full speed in chunks that its receivers confirm. Small events and those of 100 kB cross NATS to another process. The fan-out to 1,000 children and the round trip through six levels stay in one thread.",
       figures: [
@@ -68,6 +68,10 @@ export const TREES: Topic = {
         ofService("CPU of a connection that comes and goes", "a new connection, CPU"),
         ofService("Messages of such a connection", "a new connection, messages"),
         ofService("An idle child, each second", "an idle child's second, CPU"),
+        ofService("An event of a flood", "an event of a flood, CPU"),
+        ofService("An event of 100 kB", "an event of 100 kB, CPU"),
+        ofService("An event to one of 1,000 children", "an event to one of 1,000 children, CPU"),
+        ofService("A round trip through six levels", "a round trip through six levels, CPU"),
         ofService("A listed child's heap, without NATS", "a listed child, heap"),
       ],
     },

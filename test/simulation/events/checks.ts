@@ -68,7 +68,7 @@ function unnoticedMsOf({ obstacles }: Route, sentMs: number, appliedMs: number):
 }
 
 /** In the order in which the events were sent. */
-function lossesOf({ sent, applications, commandTimeoutMs }: Truth, routes: Routes): Loss[] {
+function lossesOf({ sent, applications, commandTimeoutMs, places }: Truth, routes: Routes): Loss[] {
   const appliedMs = new Map(applications.map(({ id, atMs }) => [id, atMs]));
   const nextAppliedMs = new Streams();
   const losses: Loss[] = [];
@@ -78,9 +78,14 @@ function lossesOf({ sent, applications, commandTimeoutMs }: Truth, routes: Route
     const ownMs = appliedMs.get(id);
     if (ownMs !== undefined) nextAppliedMs.set(sender, target, ownMs);
     else {
+      // Each member of a pool has a line of its own, and gets its turn.
+      const turns = routes.of(event).isToPool ? (places.find(({ path }) => path === target)?.processes.length ?? 1) : 1;
+      const isOfStream = (other: SentEvent): boolean => other.sender === sender && other.target === target;
       const firstSentAfter = (fromMs: number): number =>
-        sent.find((other) => other.sender === sender && other.target === target && other.atMs >= fromMs)?.atMs ??
-        fromMs;
+        sent
+          .filter((other) => isOfStream(other) && other.atMs >= fromMs)
+          .slice(0, turns)
+          .at(-1)?.atMs ?? fromMs;
       losses.push({ event, route: routes.of(event), deadlineMs: atMs + commandTimeoutMs, overtakenMs, firstSentAfter });
     }
   }

@@ -11,7 +11,7 @@ export function* logViolations(truth: Truth, losses: readonly Loss[]): Iterable<
       yield { rule: "drop-warns", atMs: line.atMs, what: `"${line.text}" of ${line.path} ${problem}` };
   }
   yield* falseDrops(truth.lines, losses);
-  yield* silentLosses(truth.lines, losses);
+  yield* silentLosses(truth, losses);
 }
 
 function problemOf(line: DropLine, lives: readonly Life[]): string | null {
@@ -43,9 +43,9 @@ function* falseDrops(lines: readonly DropLine[], losses: readonly Loss[]): Itera
 }
 
 /** A lower bound stands for any number of the events that were sent before it. */
-function* silentLosses(lines: readonly DropLine[], losses: readonly Loss[]): Iterable<Violation> {
+function* silentLosses({ lines, lives }: Truth, losses: readonly Loss[]): Iterable<Violation> {
   const boundMs = lines.findLast(({ isLowerBound }) => isLowerBound === true)?.atMs ?? -Infinity;
-  const due = losses.filter((loss) => loss.event.atMs > boundMs && !mayHaveLostItsLine(loss));
+  const due = losses.filter((loss) => loss.event.atMs > boundMs && !mayHaveLostItsLine(loss, lives));
   for (const [index, { event, deadlineMs }] of due.entries()) {
     const loggedCount = lines.reduce((sum, { count = 0, atMs }) => sum + (atMs >= event.atMs ? count : 0), 0);
     const lostCount = due.length - index;
@@ -59,11 +59,16 @@ function* silentLosses(lines: readonly DropLine[], losses: readonly Loss[]): Ite
  * Whether a node that may have had to log the event was killed before its line was due. A kill that is the event's first
  * mishap does not count, unless it is the sender's: the nodes that live on must report what that kill has lost.
  */
-function mayHaveLostItsLine({ event, route, deadlineMs }: Loss): boolean {
+function mayHaveLostItsLine({ event, route, deadlineMs }: Loss, lives: readonly Life[]): boolean {
   const dueMs = deadlineMs + RECOVERY_MS + GATHERING_MS;
   const isKilledEarly = ({ end, endMs }: Life): boolean => end === "killed" && event.atMs <= endMs && endMs <= dueMs;
   const followsMishap = ({ endMs }: Life): boolean =>
     obstaclesDuring(route.obstacles, event.atMs, endMs).some(({ fromMs }) => fromMs < endMs) ||
     endMs > event.atMs + IN_FLIGHT_MS;
-  return isKilledEarly(event.sender) || route.lives.some((life) => isKilledEarly(life) && followsMishap(life));
+  // The nodes above a sender that has stopped log for it.
+  const ofSender = lives.filter(({ process, readyMs }) => process === event.sender.process && readyMs <= event.atMs);
+  return (
+    isKilledEarly(event.sender) ||
+    [...ofSender, ...route.lives].some((life) => isKilledEarly(life) && followsMishap(life))
+  );
 }

@@ -32,6 +32,7 @@ interface Sent {
   readonly number: number;
   readonly bytes: number;
   readonly isReturned: boolean;
+  readonly atMs: number;
   /** In the present session. */
   seq: number;
 }
@@ -91,7 +92,9 @@ export class EventLine implements SessionEvents {
     if (this.#mustRepeat) return { kind: "busy", why: "earlier events come first", whenOver };
     if (this.#isPeerLeaving) return { kind: "absent", why: `${this.peer} is stopping`, isOfStop: true, whenOver };
     if (!end.isLocal && !core.options.transport.connected) return { kind: "silent", why: core.outage };
-    if (channel.isOverdue || rules.awaitsSignOfLife(this.state, core.now() - this.#heardAtMs)) {
+    const nowMs = core.now();
+    const owedMs = nowMs - (this.#unconfirmed[0]?.atMs ?? nowMs);
+    if (channel.isOverdue || rules.awaitsSignOfLife(this.state, nowMs - this.#heardAtMs, owedMs)) {
       if (this.#awaitingAck.isEmpty && !channel.isOverdue) channel.ping();
       return { kind: "silent", why: end.absence || `${this.peer} does not answer`, whenOver }; // EVL5
     }
@@ -118,7 +121,7 @@ export class EventLine implements SessionEvents {
 
   send(post: Post, minSyncVersion: number, isReturned = false): void {
     const { bytes } = post;
-    const sent = { post, number: this.#port.nextNumber(), bytes, isReturned, seq: 0 };
+    const sent = { post, number: this.#port.nextNumber(), bytes, isReturned, atMs: this.#port.node.core.now(), seq: 0 };
     const channel = this.#transmit(sent, minSyncVersion);
     // Within a thread nothing is lost, and nothing is acknowledged.
     if (this.#end?.isLocal === true) return;

@@ -22,7 +22,7 @@ import type { EventNode, PostKeeper } from "./event-node.js";
 import { AliasedEvents, replicaOf } from "./aliased-events.js";
 import { EventLine, type EventLinePort } from "./event-line.js";
 import { Lane, type LanePort } from "./lane.js";
-import { dropPosts } from "./losses.js";
+import { dropPosts, isNotice, logNotice } from "./losses.js";
 import { admit, awaitDocument, type Passage, passOn, route, sendDocument } from "./route.js";
 import { Wakers } from "./wakers.js";
 
@@ -193,9 +193,15 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     const { node } = this;
     // Another process of the parent counts its documents anew.
     const needsDocument = minSyncVersion > 0 && line.boot === node.uplink?.parentBoot;
-    const hindrance = (needsDocument ? awaitDocument(node, minSyncVersion) : undefined) ?? route(node, post);
+    const hindrance = (needsDocument ? awaitDocument(node, minSyncVersion) : undefined) ?? this.#route(post);
     if (post.hasLeftThread) line.relayed();
     return hindrance;
+  }
+
+  /** A notice does not wait for a sender that is gone, because it would be lost with this node. */
+  #route(post: Post): Hindrance | undefined {
+    const hindrance = route(this.node, post);
+    return hindrance?.kind === "absent" && isNotice(post) ? logNotice(this.node, post) : hindrance;
   }
 
   // Lanes
@@ -233,7 +239,7 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
 
   pass(post: Post): Hindrance | undefined {
     const arrival = this.#arrivals.get(post);
-    return arrival === undefined ? route(this.node, post) : this.#tryArrival(post, arrival);
+    return arrival === undefined ? this.#route(post) : this.#tryArrival(post, arrival);
   }
 
   finished(post: Post): void {
