@@ -25,7 +25,9 @@ type Identity = Pick<ConnectionOptions, "host" | "checkServerIdentity">;
 export function identityOf(address: DialledAddress, servers: readonly string[], tls: ConnectionOptions): Identity {
   const { hostname, tlsName = "", gossiped = false } = address;
   const isGivenByName = isIP(hostname) === 0 || (tlsName !== "" && !gossiped);
-  if (isGivenByName || Boolean(tls.servername) || tls.checkServerIdentity !== undefined) return {};
+  if (isGivenByName || Boolean(tls.servername)) return {};
+  // Some versions of Node would pass the address instead.
+  if (tls.checkServerIdentity !== undefined) return { host: tls.host ?? "localhost" };
   const names = [hostname];
   if (LOCAL_ADDRESS.test(hostname)) names.push("localhost");
   if (gossiped) names.push(...servers.map(hostOf).filter((host) => isIP(host) === 0));
