@@ -9,7 +9,7 @@
  * EVS4. A node gives no evidence from behind the `authorize` rule of a node below it, which it cannot ask.
  */
 import { propertyOf } from "../../base/mishaps.js";
-import { pathBelow } from "../protocol/path.js";
+import { isWithin } from "../protocol/path.js";
 import { decodeOrNull, encodeKept } from "../protocol/payload.js";
 import { REPORT_LENGTH_MAX } from "./crash-report.js";
 import { type Evidence, isEvidence } from "./evidence.js";
@@ -150,8 +150,4 @@ function checkedCopy(item: unknown, top: string): KeptEvidence | null {
 
 function keyOf(transport: object, name: string): string {
   return `${trees.get(transport)?.number ?? 0} ${name}`;
-}
-
-function isWithin(top: string, path: string): boolean {
-  return pathBelow(top, path) !== null;
 }

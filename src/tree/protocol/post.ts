@@ -12,7 +12,7 @@ const POST_BYTES = 512;
 /** MessagePack's mark of a list whose length follows in two bytes. */
 const LIST_16 = 0xdc;
 
-/** Why a post cannot go on now. Whoever has it keeps it, and tries again. */
+/** Why a post cannot go on now. The node that has it keeps it, and tries again. */
 export interface Hindrance {
   readonly kind: HindranceKind;
   readonly why: string;

@@ -1,6 +1,6 @@
 /**
  * Hands a system's inspection events straight to its owner. XState copies each of a step's six events to add `rootId`,
- * which takes a tenth of a hosted step. It makes each event anew, so nobody sees that the field is set in place.
+ * which takes a tenth of a hosted step. Each event is a new object, so nobody sees that the field is set in place.
  *
  * All systems share the methods, because a replica may run tens of thousands.
  */

@@ -14,10 +14,10 @@ import type { EventMessage, LineMessage, WaitingMessage } from "../../protocol/m
 import { isWithin } from "../../protocol/path.js";
 import { type Hindrance, Post, POST_EVENTS_MAX } from "../../protocol/post.js";
 import type { ChildLink } from "../children/child-link.js";
-import { grantOf } from "../core/grant-of.js";
 import type { LineEnd } from "../core/line-end.js";
 import { addServiceToCore } from "../core/services.js";
 import { waitUntil } from "../ending/shutdown.js";
+import { isConfinedChild } from "../routing/confinement.js";
 import type { EventNode, PostKeeper } from "./event-node.js";
 import { AliasedEvents, replicaOf } from "./aliased-events.js";
 import { EventLine, type EventLinePort } from "./event-line.js";
@@ -141,7 +141,7 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     const post = Post.of(message, core.now());
     if (!this.#isPossible(link, post, message)) return core.drop(link?.id ?? "parent", "events of another node"); // NEV2
     if (node.hasLeftLines) return line.refuse();
-    const isConfined = link !== null && core.options.confine !== null && grantOf(core, link.id) !== null;
+    const isConfined = isConfinedChild(core, link);
     if (isConfined) post.untilMs = Math.min(post.untilMs, core.now() + core.options.commandTimeoutMs);
     if (!line.takes(message, post)) return;
     // It may name any sender, who would get the notice.
@@ -191,7 +191,7 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
 
   #tryArrival(post: Post, { line, minSyncVersion }: Arrival): Hindrance | undefined {
     const { node } = this;
-    // Another process of the parent counts its documents anew.
+    // A new process of the parent restarts the versions of its documents.
     const needsDocument = minSyncVersion > 0 && line.boot === node.uplink?.parentBoot;
     const hindrance = (needsDocument ? awaitDocument(node, minSyncVersion) : undefined) ?? this.#route(post);
     if (post.hasLeftThread) line.relayed();

@@ -19,11 +19,10 @@ import type { Channel } from "../../session/channel.js";
 import { nodesWithBoot } from "../../transport/thread-nodes.js";
 import { orderCall } from "../children/call-order.js";
 import type { ChildLink } from "../children/child-link.js";
-import { grantOf } from "../core/grant-of.js";
 import type { LineEnd } from "../core/line-end.js";
 import type { Uplink } from "../parent/uplink.js";
 import { isFromAbove, refusalBy } from "../routing/authorization.js";
-import { confineEvents } from "../routing/confinement.js";
+import { confineEvents, isConfinedChild } from "../routing/confinement.js";
 import type { EventNode, PoolNode } from "./event-node.js";
 import { returnsToReplica } from "./aliased-events.js";
 import { OutgoingEvents } from "./event-message.js";
@@ -74,8 +73,8 @@ function whyForbidden(node: EventNode, link: ChildLink | null, post: Post): stri
 /** A notice writes into another node's log. So it passes no rule, unless it goes back the way that events have come. */
 function whyNoNotice({ core, events }: EventNode, link: ChildLink | null, { from, path }: Post): string | null {
   if (path === core.path || (link === null && isFromAbove(core, from))) return null;
-  const isConfined = link !== null && core.options.confine !== null && grantOf(core, link.id) !== null;
-  const isExpected = !isConfined && (core.options.authorize === null || events?.senders.has(path) === true);
+  const isExpected =
+    !isConfinedChild(core, link) && (core.options.authorize === null || events?.senders.has(path) === true);
   return isExpected ? null : "a rule keeps it back";
 }
 
@@ -147,7 +146,7 @@ function toLink(node: EventNode, link: ChildLink, post: Post): Hindrance | undef
 
 function arrive(node: EventNode, post: Post): Hindrance | undefined {
   const { core } = node;
-  if (post.meta !== null && isNotice(post)) return logNotice(node, post);
+  if (isNotice(post)) return logNotice(node, post);
   if (post.meta?.[MISSED] !== undefined) return node.needEvents().aliased.cameBack(post);
   if (node.isPool) return toMember(node as PoolNode, post);
   if (core.machine === null) return refuse(node, post, "that node runs no machine", "forbidden");
