@@ -70,7 +70,8 @@ describe("without a reader", () => {
     add("camera", { machine });
     await world.until(() => runs.length === 1, { withinMs: 5_000 });
     shoot(50, bytes);
-    expect((await frames.alive()) * bytes).toBeLessThan(2 * MB);
+    // The node's clock does not move during the poll, so only the bound in bytes can release these.
+    await expect.poll(frames.alive, PATIENTLY).toBeLessThan((2 * MB) / bytes);
     await world.run(6_000);
     await expect.poll(frames.alive, PATIENTLY).toBe(1);
   });

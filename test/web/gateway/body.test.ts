@@ -9,6 +9,6 @@ test("a body that arrives byte by byte keeps none of its pieces alive", async ()
   const bytes = Buffer.from(text);
   const body = new BodyBuffer(bytes.length, new Request("http://localhost/"));
   bytes.forEach((byte) => body.add(pieces.note(Uint8Array.of(byte))));
-  expect(await pieces.alive()).toBe(0);
+  await expect.poll(pieces.alive).toBe(0);
   expect(body.text()).toBe(text);
 });
