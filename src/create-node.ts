@@ -4,6 +4,7 @@ import { createNode as createTreeNode } from "./tree/node/create-node.js";
 import type { MachineNodeOptions } from "./tree/node/machine/options.js";
 import type { Node, NodeExtension } from "./tree/node/node.js";
 import type { NodeOptions } from "./tree/node/options/options.js";
+import { actorCode } from "./tree/node/events/actor-routes.js";
 
 /**
  * Creates a node of the tree. The node does nothing until you call its `start`.
@@ -23,6 +24,7 @@ export function createNode(
   // No type parameter or overload: with one, a handler that mentions its own node no longer compiles.
   options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions,
 ): Node {
+  actorCode.load ??= async () => (await import("./actors/live/ask-routes.js")).ASK_ROUTES;
   const node = createTreeNode(options);
   attachDirectories(node);
   return node;

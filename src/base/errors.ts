@@ -83,7 +83,7 @@ export type ActorErrorCode =
   | "ACTOR_UNAVAILABLE"
   | "ACTOR_HOST_CONFLICT";
 
-/** Why a call to the machine of a node failed. */
+/** Why a call to the machine of a node, or an ask, failed. */
 export type MachineErrorCode =
   | "MACHINE_NOT_FOUND"
   | "MACHINE_EVENT_INVALID"
@@ -91,6 +91,9 @@ export type MachineErrorCode =
   | "MACHINE_NOT_RUNNING"
   | "MACHINE_CRASHED"
   | "MACHINE_VIEW_NOT_SENDABLE"
+  | "ASK_IGNORED"
+  | "ASK_FAILED"
+  | "ASK_TIMED_OUT"
   | "ACTOR_ENDLESS_LOOP"
   | "ACTOR_NOT_STORABLE"
   | "ACTOR_TOO_LARGE";
@@ -288,7 +291,7 @@ export class DependencyDownError extends FractalTreeError {
 export class MachineError extends FractalTreeError {
   override readonly name = "MachineError";
   declare readonly code: MachineErrorCode;
-  /** The path of the machine's node. */
+  /** The path of the machine's node, or the `kind/id` of an actor that was asked. */
   readonly path: string;
   /** With `MACHINE_CRASHED`, the fields of the thrown object, if it was no error and had no message. */
   declare readonly details?: unknown;

@@ -1,7 +1,7 @@
 /** `actors(node).of(kind)`: checks the arguments of each call, and passes it on. */
 import type { AnyStateMachine } from "xstate";
 import { shardOf } from "../../../machines/actors/placement.js";
-import type { WaitOptions } from "../../base/async/deadline.js";
+import { type WaitOptions, waitOptionsOf } from "../../base/async/deadline.js";
 import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { flag, known, positiveInteger, record } from "../../base/option-checks.js";
@@ -44,6 +44,8 @@ import type { Router } from "./calls/router.js";
 import { Chunks } from "./streams/stream-reader.js";
 import { untilAnswered, withinWait } from "./calls/waits.js";
 import type { Watches } from "./watches/watches.js";
+import { askFrom } from "../../tree/node/machine/asks/plain-ask.js";
+import { isReply } from "../../tree/protocol/reply.js";
 
 /** What all handles of one kind on one node share. */
 export interface KindClient {
@@ -97,6 +99,14 @@ export class KindHandle implements ActorsOf {
     return this.#send(id, event, options, undefined);
   }
 
+  async ask(id: string, event: unknown, options: Omit<ActorSendOptions, "idempotencyKey"> = {}): Promise<never> {
+    checkCall(id, options, ["create", ...WAIT]);
+    const ask = { ...waitOptionsOf(options), receiver: `${this.kind}/${id}`, event };
+    const send = (question: object, signal: AbortSignal): Promise<unknown> =>
+      this.send(id, question, { ...options, signal });
+    return (await askFrom(this.#client.calls.core, ask, send)) as never;
+  }
+
   /** As `send`, for the machine that `sender` names. */
   static sendAs(
     handle: ActorsOf,
@@ -110,7 +120,8 @@ export class KindHandle implements ActorsOf {
     try {
       if (propertyOf(options, "transaction") !== undefined) throw sendInTransaction();
       checkCall(id, options, SEND);
-      checkEvent(this.kind, id, event);
+      // Only a machine can reply.
+      if (sender === undefined || !isReply(event)) checkEvent(this.kind, id, event);
       const create = checkCreation(options.create);
       const data = this.#encode(id, event, "event");
       const answer =

@@ -21,6 +21,10 @@ import type { ActorHistoryQuery } from "./history.js";
 import type { ActorHost, ActorHostOptions } from "./hosting/host.js";
 import type { ActorPostOptions } from "./posts/post.js";
 import type { ActorCount, ListedActor } from "./queries.js";
+import type { AnswerTo, QuestionIn } from "../../tree/statechart/ask-types.js";
+
+type Question<Machine extends AnyStateMachine> = QuestionIn<ActorEvent<Machine>>;
+type Answer<Machine extends AnyStateMachine, Asked> = AnswerTo<ActorEvent<Machine>, Asked["type" & keyof Asked]>;
 
 /** The durable actors of the tree that a node or client is in. */
 export interface Actors {
@@ -182,6 +186,16 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
    * whether the machine took a transition for it.
    */
   send(id: string, event: ActorEvent<Machine>, options?: ActorSendOptions<Machine>): Promise<ActorAnswer<Machine>>;
+  /**
+   * Applies an event with a `replyTo` as `send` does, and resolves with the actor's `reply`, which follows its commit. Waits
+   * by default for the node's `commandTimeoutMs`, and rejects with a `MachineError`: `ASK_IGNORED`, `ASK_FAILED` or
+   * `ASK_TIMED_OUT`.
+   */
+  ask<const Asked extends Question<Machine>>(
+    id: string,
+    event: Asked,
+    options?: Omit<ActorSendOptions<Machine>, "idempotencyKey">,
+  ): Promise<Answer<Machine, Asked>>;
   /**
    * Stores an event in your open PostgreSQL transaction. It is applied exactly once if you commit, and never otherwise.
    * It becomes a dead letter if it fails the kind's schema, or if the actor does not exist and `create` is not given.

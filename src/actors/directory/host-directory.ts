@@ -101,6 +101,11 @@ class HostDirectory {
     return undefined;
   }
 
+  /** Whether a host has ever registered the kind with this root. */
+  knows(kind: string): boolean {
+    return this.#kinds.has(kind);
+  }
+
   #listing(kind: string): KindListing {
     const hosts = Array.from(this.#kinds.get(kind)?.values() ?? [], ({ entry }) => entry);
     return { kind, isKnown: this.#kinds.has(kind), hosts: hosts.toSorted((a, b) => (a.path < b.path ? -1 : 1)) };

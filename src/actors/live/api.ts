@@ -3,6 +3,10 @@ import type { AnyStateMachine, ContextFrom, EventFromLogic, InputFrom, SnapshotF
 import type { WaitOptions } from "../../base/async/deadline.js";
 import type { MachineView, StateOf } from "../../tree/statechart/view.js";
 import type { LiveKind } from "./live-kind.js";
+import type { AnswerTo, QuestionIn } from "../../tree/statechart/ask-types.js";
+
+type Question<Machine extends AnyStateMachine> = QuestionIn<EventFromLogic<Machine>>;
+type Answer<Machine extends AnyStateMachine, Asked> = AnswerTo<EventFromLogic<Machine>, Asked["type" & keyof Asked]>;
 
 /** What callers see of a live actor. `context` is the result of the kind's `publicContext`. */
 export interface LiveView<
@@ -38,6 +42,8 @@ export interface LiveHandle<
    * @throws ActorError: `ACTOR_NOT_FOUND` once the actor has ended, `ACTOR_STEP_FAILED` if the event crashes it
    */
   send(event: EventFromLogic<Machine>): Promise<LiveAnswer<Machine, Context>>;
+  /** Applies an event with a `replyTo`, and resolves with the actor's `reply`. Rejects as the `ask` of its kind does. */
+  ask<const Asked extends Question<Machine>>(event: Asked, options?: WaitOptions): Promise<Answer<Machine, Asked>>;
   /**
    * Makes the actor a member of a room of its kind, until it leaves or ends. Every replica sees `meta`, which takes at most
    * 1,024 bytes. Joining again replaces it.
@@ -112,6 +118,15 @@ export interface LiveActorsOf<Machine extends AnyStateMachine = AnyStateMachine,
   ): Promise<LiveHandle<Machine, Context>>;
   /** Applies an event at most once, after this replica's earlier events for the id. Resolves with the view after it. */
   send(id: string, event: EventFromLogic<Machine>, options?: LiveSendOptions): Promise<LiveAnswer<Machine, Context>>;
+  /**
+   * Applies an event with a `replyTo` at most once, and resolves with the actor's `reply`. Waits by default for the node's
+   * `commandTimeoutMs`, and rejects with a `MachineError`: `ASK_IGNORED`, `ASK_FAILED` or `ASK_TIMED_OUT`.
+   */
+  ask<const Asked extends Question<Machine>>(
+    id: string,
+    event: Asked,
+    options?: WaitOptions,
+  ): Promise<Answer<Machine, Asked>>;
   /** Resolves with the current view, or with null if no replica runs the id. */
   get(id: string, options?: LiveCallOptions): Promise<LiveView<Machine, Context> | null>;
   /**

@@ -35,6 +35,7 @@ import type { LiveWatches } from "./live-watches.js";
 import { type Address, type LiveFilter, notFound, type Result, viewIn } from "./messages.js";
 import { countLive, listLive } from "./queries.js";
 import { RoomHandle, type RoomPort } from "./rooms/room-handle.js";
+import { askFrom } from "../../tree/node/machine/asks/plain-ask.js";
 
 export interface KindPort extends RoomPort {
   readonly node: Endpoint;
@@ -67,6 +68,14 @@ export class LiveKindHandle implements LiveActorsOf {
 
   send(id: string, event: unknown, options: LiveSendOptions = {}): Promise<LiveAnswer> {
     return this.#send(id, event, options, undefined);
+  }
+
+  async ask(id: string, event: unknown, options: WaitOptions = {}): Promise<never> {
+    this.#address(id, options, WAIT);
+    const ask = { ...options, receiver: `${this.kind}/${id}`, event };
+    const send = (question: object, signal: AbortSignal): Promise<unknown> =>
+      this.send(id, question, { ...options, signal });
+    return (await askFrom(this.#port.client.core, ask, send)) as never;
   }
 
   /** As `send`, for the machine that `sender` names. */

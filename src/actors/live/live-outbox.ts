@@ -5,7 +5,7 @@
 import type { AnyEventObject } from "xstate";
 import { runDetached } from "../../base/async-context.js";
 import { sleep } from "../../base/async/sleep.js";
-import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
+import { textOf } from "../../base/mishaps.js";
 import { DroppedEvents } from "../../tree/node/events/dropped-events.js";
 import { typeOf } from "../../tree/protocol/post.js";
 import { copyOfEvent } from "../../tree/node/machine/events/event-copy.js";
@@ -16,13 +16,15 @@ import { isTransient } from "../cluster/directory-client.js";
 import type { MachineMessage } from "../kind/messenger.js";
 import { LastMessages } from "./last-messages.js";
 import type { LiveSender } from "./live-senders.js";
+import { refuseQuestion } from "../../tree/node/events/refusals.js";
+import { isOnlyOfView } from "../../tree/node/machine/events/sending.js";
+import { untilAbandoned } from "./waiting-question.js";
 
 /** For how long the root's word counts that no durable kind has a name, in milliseconds. */
 const VERDICT_MS = 10_000;
 /** How long events wait for the root's first word on a name, and the pause between two questions, in milliseconds. */
 const FIRST_VERDICT_WAIT_MS = 60_000;
 const ASK_PAUSE_MS = 250;
-const OF_THE_VIEW: ReadonlySet<string> = new Set(["ACTOR_NOT_STORABLE", "ACTOR_TOO_LARGE"]);
 
 export interface LiveMessage extends MachineMessage {
   readonly kind: string;
@@ -42,7 +44,14 @@ export function liveOutboxOf(node: Endpoint): LiveOutbox {
   return outbox;
 }
 
+/** Resolves when the node's events for this `kind/id` have arrived or are lost. Undefined if it has none in flight. */
+export function eventsInFlight(node: Endpoint, target: string): Promise<unknown> | undefined {
+  return outboxes.get(node)?.latest.get(target);
+}
+
 class LiveOutbox {
+  /** The latest event in flight for each `kind/id`. */
+  readonly latest = new Map<string, Promise<unknown>>();
   readonly #node: Endpoint;
   readonly #inFlight: LastMessages;
   readonly #dropped: DroppedEvents;
@@ -62,19 +71,24 @@ class LiveOutbox {
     const copy = copyOfEvent(event);
     // An event that gives the kind itself waits too, so that it overtakes none that gave the name.
     const verdict = asDurable === undefined ? this.#verdicts.get(kind)?.isLive : this.#isLive(kind);
-    const deliver = async (): Promise<unknown> => {
+    const deliver = async (options: { signal?: AbortSignal }): Promise<unknown> => {
       const isLive = await verdict;
       if (asDurable !== undefined && isLive === false) return asDurable(copy);
       // A receiver in this process would otherwise take its step inside the sender's.
       await new Promise<void>((resolve) => this.#node.clock.defer(resolve));
-      return send(this.#node, { id, event: copy, sender });
+      return send(this.#node, { id, event: copy, sender }, options);
     };
+    const runtime = runtimeOf(this.#node);
+    const target = `${kind}/${id}`;
     const drop = (error: unknown): void => {
-      const wasApplied = OF_THE_VIEW.has(codeOf(error)) && propertyOf(error, "outcome") === "unknown";
-      if (!wasApplied)
-        this.#dropped.note({ target: `${kind}/${id}`, type: typeOf(event), count: 1, why: textOf(error), sender });
+      if (isOnlyOfView(error)) return;
+      this.#dropped.note({ target, type: typeOf(event), count: 1, why: textOf(error), sender });
+      refuseQuestion(runtime, copy, textOf(error));
     };
-    this.#inFlight.add(runDetached(deliver).catch(drop));
+    const settled = runDetached(() => untilAbandoned(runtime.core, copy, deliver)).catch(drop);
+    this.#inFlight.add(settled);
+    this.latest.set(target, settled);
+    void settled.then(() => this.latest.get(target) === settled && this.latest.delete(target));
   }
 
   /** A new question follows only the answer to the last one, so the events keep their order. */

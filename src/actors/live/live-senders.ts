@@ -5,7 +5,11 @@
 import type { Endpoint } from "../../tree/node/node.js";
 import type { MachineMessage } from "../kind/messenger.js";
 
-export type LiveSender = (node: Endpoint, message: MachineMessage) => Promise<unknown>;
+export type LiveSender = (
+  node: Endpoint,
+  message: MachineMessage,
+  options: { signal?: AbortSignal },
+) => Promise<unknown>;
 
 /** By the kind's name, of which the latest declaration counts, and by its settings. */
 export const liveSenders = { byName: new Map<string, LiveSender>(), bySettings: new WeakMap<object, LiveSender>() };

@@ -5,7 +5,7 @@ import { StepFailure } from "../statechart/step-failure.js";
 import type { Creation } from "../kind/create-option.js";
 import type { ActorView } from "../kind/views.js";
 import { failureError, type Validated } from "./checks.js";
-import { readStorage, type ShardContext } from "./context.js";
+import { readStorage, type ShardContext, wholeNowMs } from "./context.js";
 import { reportOnDemand } from "./steps/crash-report.js";
 import { deletionKey } from "./steps/deletion-key.js";
 import { wasHandled } from "./steps/recent-events.js";
@@ -14,6 +14,9 @@ import type { Stepper } from "./steps/stepper.js";
 import type { Call, Cause, Change } from "./steps/steps.js";
 import { describePause } from "./steps/supervision.js";
 import { type ExplainExtras, explanationOf, type ForTools, stepsOf, viewOf } from "./views.js";
+import { addressOf, isReply, type Reply, unsendable } from "../../tree/protocol/reply.js";
+import { contains } from "./messages/asks.js";
+import { encodeMessage, peekMessage, sizeProblem } from "./messages/messages.js";
 
 /** The actor that a call is for. */
 export interface Callee {
@@ -36,7 +39,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
   const record = change.record === undefined ? stepper.head : change.record;
   const isNew = change.record !== undefined;
-  const { cause, effects, messages, deadLetters, isHandled, done: afterChange } = change;
+  const { cause, effects, messages, deadLetters, refusals, isHandled, done: afterChange } = change;
   const done = (): void => {
     afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
@@ -56,6 +59,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     effects,
     messages,
     deadLetters,
+    refusals,
     isHandled,
     done,
   });
@@ -86,12 +90,37 @@ function changeFor(context: ShardContext, callee: Callee, call: Call): Change | 
     return head === null ? checked("its creation", creation(stepper, call, call.argument)) : {};
   if (call.type === "delete") return head === null ? {} : stepper.deletion();
   if (head === null)
-    return call.create === undefined ? notFound(kind, id) : createAndApply(kind, callee, call, call.create);
+    return call.create === undefined || isReply(call.argument)
+      ? notFound(kind, id)
+      : createAndApply(kind, callee, call, call.create);
   if (call.type === "resume") {
     if (head.pause?.cause === "snapshot") return rejection("ACTOR_PAUSED", `it stays paused: ${head.pause.reason}`);
     return head.pause === null ? {} : checked("its resumption", stepper.resumption(call.argument === true, call.meta));
   }
-  return applyEvent(kind, stepper, call, head);
+  return isReply(call.argument) ? withReply(context, call, call.argument, head) : applyEvent(kind, stepper, call, head);
+}
+
+/**
+ * Stores a reply as a message, so that a paused actor keeps it and a step that fails is tried again. An ask's id is in the
+ * snapshot only while the ask waits, so a late, repeated or forged reply changes nothing.
+ */
+function withReply(context: ShardContext, { meta, sender }: Call, event: Reply, head: ActorRecord): Change {
+  const askId = addressOf(event.to)?.askId;
+  if (askId === undefined || head.isDone || !contains(head.snapshot, askId)) return {};
+  if (head.parked.some((data) => contains(data, askId) && isReply(peekMessage(data)?.event))) return {};
+  const own = { kind: context.kind.name, id: head.id };
+  const envelope = {
+    format: 1,
+    from: own,
+    to: own,
+    sentAtMs: wholeNowMs(context),
+    replier: sender?.name ?? "",
+    meta,
+  } as const;
+  const data = encodeMessage({ ...envelope, event });
+  const problem = sizeProblem(data, context.bytesMax);
+  const stored = problem === null ? data : encodeMessage({ ...envelope, event: unsendable(event, problem) });
+  return { record: { ...head, parked: [...head.parked, stored] } };
 }
 
 function applyEvent(kind: string, stepper: Stepper, call: Call, head: ActorRecord): Change | ActorError {

@@ -46,6 +46,7 @@ import { Streams } from "./streams/streams.js";
 import { type ExplainExtras, withUndelivered } from "./views.js";
 import { Waker } from "./residents/waker.js";
 import { WindDown } from "./invocations/wind-down.js";
+import { isReply } from "../../tree/protocol/reply.js";
 
 /**
  * Runs the actors of one claimed shard. Calls for one actor are applied in the order in which they are made, and
@@ -329,9 +330,10 @@ export class Shard {
     try {
       checkId(id);
       checkKey(call.key);
-      if (call.type === "send") checkEvent(this.#context.kind.name, id, call.argument);
+      const isEvent = call.type === "send" && !isReply(call.argument);
+      if (isEvent) checkEvent(this.#context.kind.name, id, call.argument);
       const resident = this.#admit(id);
-      if (call.type === "send") this.#validate(call, resident);
+      if (isEvent) this.#validate(call, resident);
       resident.post(call);
     } catch (error) {
       call.reject(error);

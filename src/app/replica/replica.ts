@@ -47,6 +47,7 @@ import { shareWithRoot, watchDeaths, suspicionOf } from "../succession/watch-dea
 import type { AppStorage } from "../storage/app-storage.js";
 import type { ReplicaContext } from "../../tree/node/core/replica-context.js";
 import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { connectAsks } from "../../actors/live/ask-routes.js";
 
 type ChildrenOfApp = Extract<ResolvedAppOptions["children"], (app: App) => unknown>;
 
@@ -81,6 +82,7 @@ export class Replica implements App {
     );
     runtimeOf(this.node).core.replica = this.#contextOf(options, storage);
     outboxOf(this.node);
+    connectAsks();
     // The sockets of live actors work without the storage, and a restart would end them.
     addService(this.node, { whyRestart: () => (hostsLiveActors(this.node) ? "" : (storage.whyRestart?.() ?? "")) });
     runtimeOf(this.node).useSingletons(singletonElections(this.node, this.#life));

@@ -1,7 +1,7 @@
 /** A _post_ is some events of one machine for one other, on their way. `node/events/route.ts` moves it. */
 import type { HindranceKind } from "../../../machines/events/waiting.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
-import { ALIAS } from "./machine-events.js";
+import { ALIAS, DROPPED, MISSED, REPLIES } from "./machine-events.js";
 import type { EventMessage, Message, Meta, UnknownMessage } from "./messages.js";
 import { parentPath, rootOf } from "./path.js";
 import { decodeOrNull, encodePayload, UNDEFINED_PAYLOAD } from "./payload.js";
@@ -224,6 +224,12 @@ export class Post {
 
 export function isEvents(message: Message | UnknownMessage): message is EventMessage {
   return message.kind === "command.event" || message.kind === "status.event";
+}
+
+/** A post with the header of another special post counts as that one, so that it passes the rules for it. */
+export function hasReplies({ meta }: Post): boolean {
+  if (meta === null || meta[REPLIES] === undefined) return false;
+  return meta[DROPPED] === undefined && meta[ALIAS] === undefined && meta[MISSED] === undefined;
 }
 
 export function typeOf(event: unknown): string {

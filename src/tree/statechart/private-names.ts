@@ -26,6 +26,7 @@ import { propertyOf } from "../../base/mishaps.js";
 import { STOP } from "./held-step.js";
 import { lendParent } from "./lent-parent.js";
 import { portOf } from "./port.js";
+import { afterEffects } from "./after-effects.js";
 
 type CreateMachine = (config: object) => AnyStateMachine;
 type Probe = (createMachine: CreateMachine) => boolean;
@@ -41,6 +42,7 @@ const PROBES: Readonly<Record<string, Probe>> = {
   "the resolve of sendParent": findsLentParent,
   "system.scheduler": schedulesTimers,
   _subscription: keepsSubscription,
+  _deferred: queuesEffects,
   "the event types xstate.*": namesOwnEvents,
 };
 
@@ -135,6 +137,14 @@ function schedulesTimers(createMachine: CreateMachine): boolean {
 function keepsSubscription(): boolean {
   const actor = start(fromObservable(() => ({ subscribe: () => ({ unsubscribe: ignore }) })));
   return "_subscription" in (actor.getSnapshot() as object);
+}
+
+function queuesEffects(createMachine: CreateMachine): boolean {
+  const order: string[] = [];
+  const port = portOf("port", () => order.push("entry"));
+  const src = fromCallback(({ self }) => afterEffects(self, () => order.push("invocation")));
+  start(createMachine({ entry: sendTo(port, PING), invoke: { src } }));
+  return order.join() === "entry,invocation";
 }
 
 function namesOwnEvents(createMachine: CreateMachine): boolean {

@@ -44,6 +44,7 @@ import { viewOf } from "../views.js";
 import { WallAlarm } from "./wall-alarm.js";
 import { warnOfUnknownChild } from "./unknown-children.js";
 import { afterYield, mustYield } from "../../../base/time/yielding.js";
+import { isReply } from "../../../tree/protocol/reply.js";
 
 /** Only a machine that answers each of its own events with several more comes near this. */
 const INBOX_SIZE_MAX = 1_000_000;
@@ -219,7 +220,8 @@ export class Resident implements StepOwner, Callee {
     else if (input.isCreation === true) stepper.createPosted(input);
     else if (stepper.head === null && createsReceiver(input.data)) stepper.createFor(input);
     else this.#park(input);
-    if (input.type === "message" || input.type === "page" || input.type === "resume") stepper.advance();
+    const isMessage = input.type === "message" || (input.type === "send" && isReply(input.argument));
+    if (isMessage || input.type === "page" || input.type === "resume") stepper.advance();
   }
 
   rollBack(): void {

@@ -16,6 +16,7 @@ import { type CommitPort, countFitting, DEAD_LETTERS, StepCommit } from "./step-
 import { isCall, type Step, type StepOwner } from "./steps.js";
 import { WallAlarm } from "../residents/wall-alarm.js";
 import { mustYield, yielded } from "../../../base/time/yielding.js";
+import { withRefusals } from "../messages/asks.js";
 
 const STEPS_MAX = 2_048;
 const EXPIRE_INTERVAL_MS = 60_000;
@@ -61,7 +62,8 @@ export class Committer {
   }
 
   add(step: Step): void {
-    this.#queue.push(step);
+    const mayRefuse = (step.refusals?.length ?? 0) + (step.deadLetters?.length ?? 0) > 0;
+    this.#queue.push(mayRefuse ? withRefusals(this.#context, step) : step);
     this.#schedule();
   }
 

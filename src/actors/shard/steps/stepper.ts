@@ -45,6 +45,8 @@ import { afterFailure, type Failing, reportFailure, reportPause, traceFailure } 
 import { type Gap, Timeline } from "./timeline.js";
 import { warnOfUnstarted } from "../handoffs/unstarted-handoffs.js";
 import { contentOf, copyContent } from "../views.js";
+import { addressOf, isReply } from "../../../tree/protocol/reply.js";
+import { endEventOf, refusalsAfter, refusalsAtDeletion } from "../messages/asks.js";
 
 type Outgoing = OutgoingMessage | OutgoingTask;
 
@@ -215,7 +217,8 @@ export class Stepper {
     this.#isMisfit = false;
     this.gap = null;
     const messages = cancelsOf(this.#context, this.#head);
-    return { record: null, messages, deadLetters, done: () => this.#context.observer.count?.("deletion") };
+    const refusals = refusalsAtDeletion(this.#head);
+    return { record: null, messages, deadLetters, refusals, done: () => this.#context.observer.count?.("deletion") };
   }
 
   /** Ends a pause whose cause is not the snapshot. */
@@ -385,11 +388,27 @@ export class Stepper {
     if (event === undefined) {
       return this.add({ record: base, deadLetters: this.#undeliverable(head.parked.slice(0, 1), "it cannot be read") });
     }
-    const step: Cause = { source: "message", event, meta: isMeta(meta) ? meta : undefined, sender: senderIn(message) };
-    const change = this.attempt({ type: "event", event, eventMs: postTimeOf(message) }, step, base);
+    const receiver = this.#receiverOf(event);
+    if (receiver === null) return this.add({ record: base });
+    const { shown, ...path } = receiver;
+    const step: Cause = {
+      source: "message",
+      event: shown,
+      meta: isMeta(meta) ? meta : undefined,
+      sender: senderIn(message),
+    };
+    const change = this.attempt({ type: "event", event, eventMs: postTimeOf(message), ...path }, step, base);
     if (change instanceof StepFailure)
-      this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: event.type, step }, change, undefined);
+      this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: shown.type, step }, change, undefined);
     else this.add(change);
+  }
+
+  /** A reply goes to the ask that waits for it. Returns null if none does. */
+  #receiverOf(event: AnyEventObject): { readonly path?: ActorPath; readonly shown: AnyEventObject } | null {
+    if (!isReply(event)) return { shown: event };
+    this.#activate();
+    const path = this.#actor?.pathOfAsk(addressOf(event.to)?.askId);
+    return path === undefined ? null : { path, shown: endEventOf(path.at(-1) ?? "", event) };
   }
 
   /** A message that fails is retried as the first one. */
@@ -463,9 +482,10 @@ export class Stepper {
       atMs,
       isHandled,
     );
-    if (!stepped.isDone) return { record, cause, effects, messages, content, isHandled };
+    const refusals = refusalsAfter(base.snapshot, cause.event, result, isHandled);
+    if (!stepped.isDone) return { record, cause, effects, messages, refusals, content, isHandled };
     const deadLetters = this.#undeliverable(base.parked, "the receiver has finished");
-    return { record, cause, effects, messages, deadLetters, isHandled };
+    return { record, cause, effects, messages, deadLetters, refusals, isHandled };
   }
 
   #encode(outgoing: readonly Outgoing[], cause: Cause): readonly EncodedMessage[] {

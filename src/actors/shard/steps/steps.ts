@@ -17,6 +17,7 @@ import type { CheckedMessage, EncodedMessage, Undeliverable } from "../messages/
 import type { ActorRecord } from "./record.js";
 import type { Stopwatch } from "./stopwatch.js";
 import type { Content } from "../views.js";
+import type { Reply } from "../../../tree/protocol/reply.js";
 
 export interface SentEvent {
   readonly event: unknown;
@@ -232,6 +233,8 @@ export interface Step {
   readonly effects?: readonly Effect[] | undefined;
   readonly messages?: readonly EncodedMessage[] | undefined;
   readonly deadLetters?: readonly Undeliverable[] | undefined;
+  /** For the questions that the actor will not answer. */
+  readonly refusals?: readonly Reply[] | undefined;
   readonly overflow?: OverflowChange | undefined;
   /** It shares its commit with the next step. */
   readonly isJoined?: boolean;

@@ -124,6 +124,8 @@ export class ClientDesk implements ChildrenPort {
       case "error.unsupported":
       case "status.progress":
       case "status.incidents":
+      case "status.waiting":
+      case "status.line":
       case "status.cancelRequest":
       case "ack.frame":
       case "unknown":

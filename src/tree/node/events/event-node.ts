@@ -12,6 +12,10 @@ import type { Work } from "../work.js";
 
 export interface EventNode extends OperatedNode {
   readonly work: Work;
+  /** The node that `createNode` returned; null for a client. */
+  readonly userNode: object | null;
+  /** Null unless it is a root. */
+  readonly clients: { readonly links: { get(id: string): ChildLink | undefined } } | null;
   readonly ending: Ending;
   readonly leaseChain: LeaseChain;
   readonly childRuns: ChildRuns | null;

@@ -129,6 +129,13 @@ export class Lane<Item extends Post = Post> implements Backlog {
     }
   }
 
+  /** Removes a post without a report, unless it is being tried. */
+  withdraw(post: Item): void {
+    const at = this.posts.indexOf(post);
+    if (at === -1) return;
+    for (const withdrawn of this.#countOff(this.posts.splice(at, 1))) this.#port.finished(withdrawn);
+  }
+
   /** Call it when the node begins to stop: a silent target gets its time from now on. */
   beginStop(): void {
     if (this.#waiting === null) return;
@@ -140,8 +147,8 @@ export class Lane<Item extends Post = Post> implements Backlog {
   run(): void {
     const { core } = this.#port.node;
     if (core.isOver) this.#drop(this.take(Infinity), this.hindrance?.why || `${core.path} has ended`);
-    else this.#dropExpired();
-    for (let left = this.posts.length; left > 0 && this.posts.length > 0; left--) {
+    const nowMs = core.now();
+    for (let left = this.posts.length; left > 0 && this.#hasValidPost(nowMs); left--) {
       const hindrance = this.#tryOldest();
       if (hindrance !== undefined) return this.hinder(hindrance);
       this.hindrance = null;
@@ -219,13 +226,13 @@ export class Lane<Item extends Post = Post> implements Backlog {
     return waiting;
   }
 
-  /** LAN2 */
-  #dropExpired(): void {
-    const nowMs = this.#port.node.core.now();
+  /** Drops the oldest posts as far as they have expired (LAN2). A question may expire before earlier events. */
+  #hasValidPost(nowMs: number): boolean {
     const firstValid = this.posts.findIndex(({ untilMs }) => untilMs > nowMs);
-    if (firstValid === 0) return;
+    if (firstValid === 0 || this.posts.length === 0) return firstValid === 0;
     const why = this.hindrance?.why || "it has waited too long behind earlier events";
     this.#drop(this.take(firstValid === -1 ? Infinity : firstValid), why, false);
+    return this.posts.length > 0;
   }
 
   /** The wait may be long: encodes the posts, and drops the newest as far as they exceed the bounds. */

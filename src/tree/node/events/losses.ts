@@ -3,11 +3,13 @@
  *
  * EVD1. The sender logs them. A node that drops the events of another thread sends it a _notice_, a post for no machine.
  * EVD2. A notice that cannot be delivered is logged where it ends. So are the drops of a node that is stopping.
+ * EVD3. A dropped question is refused too. A dropped reply is not logged: its asker has ended, or gets a timeout.
  */
 import { propertyOf, textOf } from "../../../base/mishaps.js";
-import { DROPPED, MISSED } from "../../protocol/machine-events.js";
-import { type Loss, Post } from "../../protocol/post.js";
+import { DROPPED, MISSED, QUESTION } from "../../protocol/machine-events.js";
+import { hasReplies, type Loss, Post } from "../../protocol/post.js";
 import type { EventNode } from "./event-node.js";
+import { refuseQuestion } from "./refusals.js";
 
 const FIELD_LENGTH_MAX = 1_000;
 const NOTICE_HEADERS = { [DROPPED]: "" };
@@ -32,9 +34,11 @@ export function dropPosts(node: EventNode, posts: readonly Post[], cause: Cause)
       logNotice(node, post, cause.isUnknown); // EVD2
       continue;
     }
+    if (hasReplies(post)) continue; // EVD3
+    if (post.meta?.[QUESTION] !== undefined) refuseQuestion(node, post.first, cause.why);
     count += post.count;
     const next = posts[at + 1];
-    if (next?.from === post.from && next.path === post.path && !isNotice(next)) continue;
+    if (next?.from === post.from && next.path === post.path && !isNotice(next) && !hasReplies(next)) continue;
     reportLoss(node, post, { ...post.lossOf(cause.why), ...cause, count });
     count = 0;
   }
@@ -44,6 +48,7 @@ export function dropPosts(node: EventNode, posts: readonly Post[], cause: Cause)
 /** Reports the loss of some of a post's events. */
 export function reportLoss(node: EventNode, post: Post, loss: Loss): void {
   const { core } = node;
+  if (hasReplies(post)) return; // EVD3
   if (post.log?.isOpen === true) return post.log.note(loss);
   const hasNoReader = post.log !== null || post.meta?.[MISSED] !== undefined;
   if (hasNoReader || post.from === core.path || core.isLeaving || core.isOver) return node.needLosses().note(loss);

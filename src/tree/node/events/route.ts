@@ -7,13 +7,14 @@
  * EVR2. No post overtakes a lane of its sender and target, nor what its session has carried before.
  * EVR3. A post for a node that the tree does not know, or that a rule forbids, is dropped at once.
  * EVR4. A child gets a document before the events that were sent after it.
+ * EVR5. Replies pass the rules, and reach a client and a node that takes no new events (replies.ts).
  */
 import { rememberLatest } from "../../../base/remember-latest.js";
-import { CLIENTS_ID } from "../../protocol/client-path.js";
+import { CLIENTS_ID, isAmongClients } from "../../protocol/client-path.js";
 import { ALIAS, MACHINE_SEND, MISSED } from "../../protocol/machine-events.js";
 import type { EventMessage } from "../../protocol/messages.js";
 import { isWithin, lastToken } from "../../protocol/path.js";
-import type { Hindrance, Post } from "../../protocol/post.js";
+import { hasReplies, type Hindrance, type Post } from "../../protocol/post.js";
 import { noChild } from "../../calls/call.js";
 import type { Channel } from "../../session/channel.js";
 import { nodesWithBoot } from "../../transport/thread-nodes.js";
@@ -27,6 +28,7 @@ import type { EventNode, PoolNode } from "./event-node.js";
 import { returnsToReplica } from "./aliased-events.js";
 import { OutgoingEvents } from "./event-message.js";
 import { dropPosts, isNotice, logNotice } from "./losses.js";
+import { takeReplies } from "./replies.js";
 
 const AS_CALL = { name: MACHINE_SEND, minSyncVersion: 0 };
 const SENDERS_MAX = 65_536;
@@ -41,7 +43,7 @@ export interface Passage {
 /** Applies the node's rules to a post from this child, or from the parent. Returns false if the post was dropped. */
 export function admit(node: EventNode, link: ChildLink | null, post: Post, passage: Passage): boolean {
   const { core, childRuns } = node;
-  if (core.options.confine !== null || core.options.authorize !== null) {
+  if ((core.options.confine !== null || core.options.authorize !== null) && !hasReplies(post)) {
     const why = isNotice(post) ? whyNoNotice(node, link, post) : whyForbidden(node, link, post);
     if (why !== null) {
       refuse(node, post, why, "forbidden"); // EVR3
@@ -51,8 +53,9 @@ export function admit(node: EventNode, link: ChildLink | null, post: Post, passa
   if (link === null || childRuns === null || post.path !== childRuns.path || post.from !== link.path) return true;
   if (isNotice(post)) return true;
   passage.release = childRuns.admit(link, post.restarts);
-  if (passage.release === undefined) dropPosts(node, [post], { why: FROM_ENDED_RUN });
-  return passage.release !== undefined;
+  if (passage.release !== undefined || hasReplies(post)) return true;
+  dropPosts(node, [post], { why: FROM_ENDED_RUN });
+  return false;
 }
 
 function whyForbidden(node: EventNode, link: ChildLink | null, post: Post): string | null {
@@ -95,7 +98,7 @@ export function route(node: EventNode, post: Post): Hindrance | undefined {
   if (path === core.path) return arrive(node, post);
   if (isWithin(core.path, path)) return toChild(node, post);
   const isAlias = work.aliases !== null && post.meta?.[ALIAS] === undefined && work.isAlias(path, MACHINE_SEND);
-  return isAlias && !isNotice(post) ? node.needEvents().aliased.send(post) : toParent(node, post);
+  return isAlias && !isNotice(post) && !hasReplies(post) ? node.needEvents().aliased.send(post) : toParent(node, post);
 }
 
 function toParent(node: EventNode, post: Post): Hindrance | undefined {
@@ -116,10 +119,10 @@ function toChild(node: EventNode, post: Post): Hindrance | undefined {
   if (post.meta?.[ALIAS] !== undefined && node.work.aliases !== null && node.needEvents().aliased.misses(post))
     return undefined;
   if (isTooLate(node, post)) return stopping(node);
+  if (hasReplies(post)) return toAsker(node, post); // EVR5
   const refusal = !isWithin(core.path, from) && post.acceptedBy !== node ? notWorking(node) : undefined;
   if (refusal !== undefined) return refusal;
-  const dot = path.indexOf(".", core.path.length + 1);
-  const id = path.slice(core.path.length + 1, dot === -1 ? undefined : dot);
+  const id = childTowards(core.path, path);
   if (id === CLIENTS_ID) return refuse(node, post, "that node runs no machine", "forbidden");
   const listed = core.listing?.stateFor(post, id, from === core.path) ?? "present";
   if (listed === "gone")
@@ -128,6 +131,22 @@ function toChild(node: EventNode, post: Post): Hindrance | undefined {
   const link = node.children.get(id);
   if (link === undefined) return refuse(node, post, noChild(id, core.whyNoChildJoins).message, "missing"); // EVR3
   return toLink(node, link, post);
+}
+
+function childTowards(own: string, path: string): string {
+  const dot = path.indexOf(".", own.length + 1);
+  return path.slice(own.length + 1, dot === -1 ? undefined : dot);
+}
+
+/** An asker was running, so no list or start concerns its reply. */
+function toAsker(node: EventNode, post: Post): Hindrance | undefined {
+  const { core, clients, children, leaseChain } = node;
+  const id = childTowards(core.path, post.path);
+  const link =
+    id === CLIENTS_ID ? clients?.links.get(post.path.slice(core.path.length + id.length + 2)) : children.get(id);
+  if (link === undefined) return dropPosts(node, [post], { why: "its asker has ended" });
+  const isHeld = !link.isLocal && !isWithin(core.path, post.from) && !leaseChain.permitsRelay(post, link);
+  return isHeld ? awaitLease(node) : hop(node, link, link, post); // LSC5
 }
 
 function toLink(node: EventNode, link: ChildLink, post: Post): Hindrance | undefined {
@@ -148,6 +167,7 @@ function arrive(node: EventNode, post: Post): Hindrance | undefined {
   const { core } = node;
   if (isNotice(post)) return logNotice(node, post);
   if (post.meta?.[MISSED] !== undefined) return node.needEvents().aliased.cameBack(post);
+  if (hasReplies(post)) return node.mayStart(post, core.now()) ? takeReplies(node, post) : awaitLease(node); // EVR5
   if (node.isPool) return toMember(node as PoolNode, post);
   if (core.machine === null) return refuse(node, post, "that node runs no machine", "forbidden");
   if (post.acceptedBy !== node || node.phase !== "stopping") {
@@ -205,8 +225,9 @@ function hop(node: EventNode, end: ChildLink | Uplink, link: ChildLink | null, p
 
 /** Sends a child the document that is due. Returns the version for which its next post must wait, or 0 (EVR4). */
 export function sendDocument({ children }: EventNode, link: ChildLink | null): number {
-  link?.sendDueDocument?.();
-  return link === null ? 0 : orderCall(children, link, AS_CALL);
+  if (link === null || isAmongClients(link.path)) return 0;
+  link.sendDueDocument?.();
+  return orderCall(children, link, AS_CALL);
 }
 
 interface Peer {

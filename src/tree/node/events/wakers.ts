@@ -1,5 +1,7 @@
 /** The lanes that wait for one thing. */
 import type { Clock } from "../../../base/time/clock.js";
+import { afterYield } from "../../../base/time/yielding.js";
+import type { Hindrance } from "../../protocol/post.js";
 
 export class Wakers {
   readonly #wakes = new Set<() => void>();
@@ -25,3 +27,10 @@ export class Wakers {
     for (const wake of wakes) wake();
   }
 }
+
+/** The target's thread has worked for too long in this event-loop iteration. */
+export const YIELDING: Hindrance = {
+  kind: "busy",
+  why: "it has waited too long behind earlier events",
+  whenOver: (wake) => afterYield("event", wake),
+};

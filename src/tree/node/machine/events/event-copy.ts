@@ -18,10 +18,15 @@ function eventOf({ event }: { readonly event: KeptEvent }): AnyEventObject {
 /** An event that cannot be sent stays as it is, and its delivery reports why. */
 export function copyOfEvent(event: AnyEventObject): AnyEventObject {
   try {
-    return eventOf(measuredCopyOf(event));
+    return strictCopyOf(event);
   } catch {
     return event;
   }
+}
+
+/** @throws if the event cannot be encoded */
+export function strictCopyOf(event: AnyEventObject): AnyEventObject {
+  return eventOf(measuredCopyOf(event));
 }
 
 /** Returns a copy and its size. @throws if the event cannot be encoded, or does not fit into a message of `sender` */

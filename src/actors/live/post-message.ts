@@ -1,0 +1,63 @@
+/** Chooses the way of a message for an actor that is not committed with a durable actor's step. */
+import type { AnyEventObject } from "xstate";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { machineProbes } from "../../tree/node/machine/machine-probes.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { notePassedOn, surroundingsOf } from "../../tree/statechart/host.js";
+import { requireHost } from "../../tree/statechart/logic.js";
+import { actorNameOf } from "../../tree/statechart/sender-claims.js";
+import { actorOperation } from "../directory/protocol.js";
+import { durableKindNames } from "../kind/declared-kinds.js";
+import { denialOf, type Messenger, type OutgoingMessage, replicaMessengerOf } from "../kind/messenger.js";
+import { checkEvent, checkId } from "../shard/checks.js";
+import { liveOutboxOf } from "./live-outbox.js";
+import { type LiveSender, liveSenders } from "./live-senders.js";
+import { SEND } from "./messages.js";
+import { ownOutboxOf } from "./outbox.js";
+
+/** A name means a live kind only if no durable kind has it. */
+export function liveSenderNamed(name: string): LiveSender | undefined {
+  return durableKindNames.has(name) ? undefined : liveSenders.byName.get(name);
+}
+
+/** @throws WrongStateError; InvalidOptionError, ActorError for what is no id or no event */
+export function post(
+  system: object,
+  message: OutgoingMessage,
+  live: LiveSender | undefined,
+  { mayBeDurable }: { readonly mayBeDurable: boolean },
+): void {
+  const host = requireHost(system, "sendToActor") as Endpoint;
+  const { kind, id, event } = message;
+  checkId(id);
+  checkEvent(kind, id, event);
+  notePassedOn(system, event);
+  const probe = surroundingsOf(system).machineHost?.probe;
+  if (probe !== undefined) return probe.sentToActor(`${kind}/${id}`, event, message.create);
+  const isTested = machineProbes.has(runtimeOf(host).core.options.transport);
+  if (isTested) return;
+  const sender = actorNameOf(system) ?? host.path;
+  if (live === undefined) return postToDurable(host, { ...message, sender });
+  const asDurable = (copy: AnyEventObject): void => postToDurable(host, { ...message, event: copy, sender });
+  const via = replicaMessengerOf(host)?.node ?? host;
+  const denial = denialOf(host, via, SEND);
+  // A name may yet turn out to mean a durable kind, so a denied event is dropped only when its turn comes.
+  const send: LiveSender = denial === null ? live : () => Promise.reject(denial);
+  liveOutboxOf(via).send({ kind, id, event, sender }, send, mayBeDurable ? asDurable : undefined);
+}
+
+/** A replica or a proxy keeps the message, which must outlive a child that sends it in its last step. */
+export function postToDurable(host: Endpoint, message: OutgoingMessage): void {
+  const replica = replicaMessengerOf(host);
+  const proxy = coreOf(host)?.proxy as Endpoint | null | undefined;
+  if (replica !== undefined) postAsReplica(host, replica, message);
+  else if (!proxy) ownOutboxOf(host).send(message);
+  else ownOutboxOf(proxy).send(message, host);
+}
+
+function postAsReplica(host: Endpoint, replica: Messenger, message: OutgoingMessage): void {
+  const denial = denialOf(host, replica.node, actorOperation(message.kind, "send"));
+  if (denial === null) replica.send(message);
+  else replica.giveUp(message, denial);
+}

@@ -1,0 +1,72 @@
+/** An ask from plain code. The question travels as the handle's `send` does, and the reply comes as a post. */
+import { Deadline, type WaitOptions } from "../../../../base/async/deadline.js";
+import { InvalidOptionError, MachineError } from "../../../../base/errors.js";
+import { textOf } from "../../../../base/mishaps.js";
+import { delay } from "../../../../base/option-checks.js";
+import { askTimedOut, errorIn, type Reply, replyToFor } from "../../../protocol/reply.js";
+import type { NodeCore } from "../../core/core.js";
+import { addServiceToCore } from "../../core/services.js";
+import { openAsksOf } from "../../events/open-asks.js";
+import { isOnlyOfView } from "../events/sending.js";
+import { newAskId } from "./ask-ids.js";
+
+/** Delivers the question. The signal aborts if the ask ends without a reply. */
+type SendQuestion = (question: object, signal: AbortSignal) => Promise<unknown>;
+
+interface PlainAsk extends WaitOptions {
+  /** The node's path, or the actor's `kind/id`. */
+  readonly receiver: string;
+  readonly event: unknown;
+}
+
+/** Resolves with the answer. @throws MachineError, InvalidOptionError, the signal's reason */
+export async function askFrom(core: NodeCore, ask: PlainAsk, send: SendQuestion): Promise<unknown> {
+  const { receiver, signal } = ask;
+  const timeoutMs = delay("timeoutMs", ask.timeoutMs ?? core.options.commandTimeoutMs);
+  const untilMs = core.now() + timeoutMs;
+  const timedOut = (): Error => askTimedOut(receiver, timeoutMs);
+  using deadline = new Deadline({ clock: core.options.clock, timeoutMs, signal, timedOut });
+  if (deadline.isOver) deadline.signal.throwIfAborted();
+  const askId = newAskId(core);
+  const { takers } = openAsksOf(core);
+  const replied = deadline.race(new Promise<Reply>((resolve) => takers.set(askId, resolve)));
+  const forget = followNode(core, replied, () => deadline.end(askerEnded(core, receiver)));
+  const fail = (cause: unknown): void => {
+    if (isOnlyOfView(cause)) return;
+    if (cause instanceof InvalidOptionError) return deadline.end(cause);
+    const isLate = core.now() >= untilMs;
+    deadline.end(isLate ? askTimedOut(receiver, timeoutMs, { cause }) : undelivered(receiver, cause));
+  };
+  try {
+    send({ ...(ask.event as object), replyTo: replyToFor(askId, core) }, deadline.signal).catch(fail);
+    const reply = await replied;
+    const error = errorIn(reply, receiver);
+    if (error !== null) throw error;
+    return reply.answer;
+  } finally {
+    takers.delete(askId);
+    forget();
+  }
+}
+
+/** A stop waits for the ask as it does for a call. Returns the function that ends this. */
+function followNode(core: NodeCore, replied: Promise<unknown>, end: () => void): () => void {
+  const drain = (): Promise<void> => replied.then(ignore, ignore);
+  const forgetService = addServiceToCore(core, { drain, endingCalls: end });
+  const forgetEnd = core.emitter.on("node.ended", end);
+  return () => {
+    forgetService();
+    forgetEnd();
+  };
+}
+
+function undelivered(receiver: string, cause: unknown): MachineError {
+  const problem = textOf(cause).replace(`the machine at ${receiver}: `, "");
+  return new MachineError("ASK_FAILED", receiver, problem, { cause });
+}
+
+function askerEnded({ path }: NodeCore, receiver: string): MachineError {
+  return new MachineError("ASK_FAILED", receiver, `${path} has ended before the reply came`);
+}
+
+function ignore(): void {}

@@ -1,0 +1,103 @@
+/**
+ * The formats of an ask. The _question_ is an ordinary event with a `replyTo`, and the _reply_ is an event of our own that
+ * goes there. A _refusal_ is a reply that says why no answer will come. Durable actors store all three.
+ *
+ * A `replyTo` is `ask:ID:PATH` for a node's machine and for plain code, `ask:ID:PATH:KIND/ID` for a live actor on that node,
+ * and `ask:ID::KIND/ID` for a durable actor. The id cannot be guessed, so it is the only permission that a reply needs.
+ */
+import { MachineError } from "../../base/errors.js";
+import { propertyOf, shortened, textOf } from "../../base/mishaps.js";
+import { isPath } from "./path.js";
+
+/** It is reserved, so no caller can send it and no user's machine gets it. */
+export const REPLY = "xstate.reply";
+
+/** Each `replyTo` begins with this. */
+export const REPLY_TO_PREFIX = "ask:";
+
+const REPLY_TO = /^ask:([\w-]{1,36}):([\w.-]*)(?::([A-Za-z][\w-]{0,31})\/([^\0]+))?$/;
+const ACTOR_ID_BYTES_MAX = 1_024;
+const WHY_LENGTH_MAX = 500;
+
+export type RefusalCode = "ASK_IGNORED" | "ASK_FAILED";
+
+export type Reply = {
+  readonly type: typeof REPLY;
+  /** The question's `replyTo`. */
+  readonly to: string;
+  readonly answer?: unknown;
+  readonly refusal?: readonly [code: RefusalCode, why: string];
+};
+
+export interface AskingActor {
+  readonly kind: string;
+  readonly id: string;
+}
+
+/** Where an ask waits. */
+export interface Asker {
+  /** Empty for a durable actor, which may move. */
+  readonly path: string;
+  readonly actor?: AskingActor | undefined;
+}
+
+export interface ReplyAddress extends Asker {
+  readonly askId: string;
+}
+
+export function replyToFor(askId: string, { path, actor }: Asker): string {
+  const atNode = `${REPLY_TO_PREFIX}${askId}:${path}`;
+  return actor === undefined ? atNode : `${atNode}:${actor.kind}/${actor.id}`;
+}
+
+/** Returns null for anything but a `replyTo` that an ask could have made. */
+export function addressOf(replyTo: unknown): ReplyAddress | null {
+  const match = typeof replyTo === "string" ? REPLY_TO.exec(replyTo) : null;
+  if (match === null) return null;
+  const [, askId = "", path = "", kind, id = ""] = match;
+  if (kind === undefined) return isPath(path) ? { askId, path } : null;
+  const isValid = (path === "" || isPath(path)) && isActorId(id);
+  return isValid ? { askId, path, actor: { kind, id } } : null;
+}
+
+export function isActorId(id: unknown): id is string {
+  if (typeof id !== "string" || id === "" || id.includes("\0") || !id.isWellFormed()) return false;
+  return Buffer.byteLength(id) <= ACTOR_ID_BYTES_MAX;
+}
+
+/** Returns undefined for an event that is no question, also if it has a `replyTo` of the user's own. */
+export function replyToOf(event: unknown): string | undefined {
+  const replyTo = propertyOf(event, "replyTo");
+  return typeof replyTo === "string" && addressOf(replyTo) !== null ? replyTo : undefined;
+}
+
+/** Gives a schema's output the question's `replyTo`, because many schemas remove the fields that they do not know. */
+export function withReplyToOf<Event extends object>(question: unknown, output: Event): Event {
+  const replyTo = replyToOf(question);
+  return replyTo === undefined || "replyTo" in output ? output : { ...output, replyTo };
+}
+
+export function isReply(event: unknown): event is Reply {
+  return propertyOf(event, "type") === REPLY && typeof propertyOf(event, "to") === "string";
+}
+
+export function refusalTo(to: string, code: RefusalCode, why: string): Reply {
+  return { type: REPLY, to, refusal: [code, shortened(why, WHY_LENGTH_MAX).toWellFormed()] };
+}
+
+/** The refusal that takes the place of a reply which cannot be sent. */
+export function unsendable({ to }: Reply, error: unknown): Reply {
+  return refusalTo(to, "ASK_FAILED", `its answer cannot be sent: ${textOf(error)}`);
+}
+
+/** Returns the asker's error for a refusal, and null for an answer. Any process may have written the reply. */
+export function errorIn({ refusal }: Reply, target: string): MachineError | null {
+  if (!Array.isArray(refusal)) return null;
+  const [code, why] = refusal as readonly unknown[];
+  return new MachineError(code === "ASK_IGNORED" ? code : "ASK_FAILED", target, shortened(textOf(why), WHY_LENGTH_MAX));
+}
+
+export function askTimedOut(target: string, timeoutMs: number, options?: ErrorOptions): MachineError {
+  const problem = `it has not replied within ${timeoutMs} ms, and may have taken the event`;
+  return new MachineError("ASK_TIMED_OUT", target, problem, options);
+}
