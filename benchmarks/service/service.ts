@@ -10,6 +10,7 @@ import { forkRemote } from "../app/remote.js";
 import { THIS_BUILD } from "../builds/modules.js";
 import { PREVIOUS_VERSION, previousBuild } from "../builds/previous.js";
 import type { Bench, BenchOptions, Goal, Length, Measure, Reading, Subject } from "../harness/bench.js";
+import { measureQuestions, QUESTIONS, type Style } from "./asks.js";
 import { GROUP_SIZE } from "./clients.js";
 import { Deployment, type Variant } from "./deployment.js";
 import type { ListsChildren } from "./heap-process.js";
@@ -21,6 +22,8 @@ const OTHER = "other build";
 const PLAIN = "plain";
 const TWIN: Variant = { name: PLAIN, folder: THIS_BUILD, isPlain: true };
 const HEAP = "a listed child, heap";
+const STYLES: readonly Style[] = ["ask", "two events"];
+const TWICE_TWO_EVENTS: Goal = { of: "ratio", is: "<=", limit: 2, against: "two events" };
 const NO_SLOWER: Goal = { of: "ratio", is: "<=", limit: 1.1, against: OTHER };
 
 const SHORT: Plan = { connections: 300, settleMs: 8_000, idleMs: 20_000, sliceMs: 15_000, slices: 2, warmUpBursts: 0 };
@@ -33,7 +36,7 @@ const PLANS: Readonly<Record<Length, Plan>> = {
 export const service: Bench = {
   name: "service",
   question: "What does a whole service cost at a low rate over NATS?",
-  parts: ["load", "heap", ...TRAFFIC.map(({ part }) => part)],
+  parts: ["load", "heap", ...TRAFFIC.map(({ part }) => part), "asks"],
   runs: 1,
   warmUps: 0,
   long: { runs: 3 },
@@ -48,6 +51,7 @@ export const service: Bench = {
     [`${THIS}, a new connection, CPU`]: [{ of: "ratio", is: "<=", limit: 5 }, NO_SLOWER],
     [`${THIS}, ${HEAP}`]: { of: "value", is: "<=", limit: 22_000 },
     ...Object.fromEntries(TRAFFIC.map(({ label }) => [`${THIS}, ${label}, CPU`, NO_SLOWER])),
+    ...Object.fromEntries(QUESTIONS.map(({ label }) => [`ask, ${label}, CPU`, TWICE_TWO_EVENTS])),
     [`${THIS}, ${FLOOD.label}, CPU`]: [
       { of: "ratio", is: "<=", limit: 1.5 },
       { of: "ratio", is: "<=", limit: 0.45, against: OTHER },
@@ -61,6 +65,7 @@ export const service: Bench = {
     "The heap is measured apart, in one process on memoryTransport.",
     "In flood, large, fanout and levels, one machine sends numbered events in chunks, and waits until each receiver has confirmed a chunk. A missing, repeated or reordered event fails the run. The variants take turns, and each first sends as many events unmeasured.",
     "flood and large cross the NATS server to a child in another process, in chunks of 1,000 and 10. fanout and levels stay in one thread, in chunks of 10 and 1. The twin has no levels.",
+    "In asks, machines of this build ask one receiver, in another process unless the row says otherwise. They use ask, or send an event with their path and get one back, without a timer.",
     "--operations sets the number of connections (at least 20), and --minutes the duration of the phase with events.",
   ],
   stage,
@@ -89,6 +94,10 @@ async function stage(options: BenchOptions, measure: Measure): Promise<void> {
         isSmoke ? { ...traffic, chunks: 1, receivers: Math.min(traffic.receivers, 20) } : traffic,
       ),
     );
+  for (const all of isWanted("asks") ? QUESTIONS : []) {
+    const questions = isSmoke ? { ...all, rounds: 2 } : all;
+    await measure(STYLES.map((style) => ({ variant: style, measure: () => measureQuestions(own, style, questions) })));
+  }
 }
 
 function trafficSubjects(own: Variant, other: Variant, traffic: Traffic): readonly Subject[] {
