@@ -189,7 +189,8 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   settle(outcome: Outcome): void {
     if (this.#isDone) return;
     this.#isUnderWay = false;
-    if (outcome.direct === true && this.#mayGoDirect) this.#port.needDirect().needRoute(this.#address)?.offered(this);
+    if (outcome.direct === true && this.#mayGoDirect)
+      this.#port.needDirect().needRoute(this.#address)?.offered(this, outcome);
     if (outcome.status === "unknown") this.#mayHaveBegun = true;
     this.#discountReturned();
     this.#crashes += crashesIn(outcome);

@@ -11,8 +11,15 @@ const EXPLANATIONS: Readonly<Record<FallbackReason, readonly [level: "debug" | "
   rejected: ["info", "the members that were tried rejected it"],
   plainMember: ["info", "a member is a plain child, which takes no direct calls"],
   authorizeNotCached: ["warn", "an authorize rule on the way has no authorizeCacheMs"],
-  noSession: ["warn", "members do not answer directly: check that they run and, if you use NATS, the NATS permissions"],
+  noSession: ["warn", "members do not answer directly, and may have ended or stalled"],
 };
+
+const BLOCKED = "members answer through the tree, but never directly: if you use NATS, check the NATS permissions";
+
+/** Warns of members that run and are out of direct reach. Silence alone does not show that: they may be dead. */
+export function logBlockedRoute(core: NodeCore, about: { readonly target: string; readonly name: string }): void {
+  logFallback(core, { ...about, reason: "noSession" }, BLOCKED);
+}
 
 /** `denial` is what the node said that rejected the ticket request; empty if none did. */
 export function logFallback(

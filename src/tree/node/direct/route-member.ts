@@ -37,6 +37,8 @@ export class RouteMember implements Choosable, Sparable, CallerSessionPort {
   /** It gets no call before this time; Infinity once it drains or has left. */
   pausedUntilMs = NEVER_MS;
   isSilent = false;
+  /** It has answered directly at some time. */
+  wasHeard = false;
   /** When it left the member list; null while it is listed. */
   unlistedAtMs: number | null = null;
   /** The pool that had listed it removed it. Otherwise a restarted pool has just not met it yet. */

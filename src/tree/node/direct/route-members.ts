@@ -102,6 +102,11 @@ export class RouteMembers implements RouteMemberPort {
     return this.#silent;
   }
 
+  /** Whether no member answers directly, and a listed one has never done so. */
+  seemBlocked(nowMs: number): boolean {
+    return this.usable(nowMs).length === 0 && this.silent(nowMs).some(({ wasHeard }) => !wasHeard);
+  }
+
   /** Notes how a direct call ended at a member. */
   answered(member: RouteMember, outcome: Outcome, answersBefore: number): void {
     const { status } = outcome;

@@ -5,6 +5,7 @@
  * DR2. Calls use the tree until a first session has opened, so missing permissions at the server delay none.
  * DR3. A route that is not used ends by itself, with its sessions, subscriptions and timers.
  */
+import type { Outcome } from "../../calls/call.js";
 import { isMemberList, isReservedName, sharedTicketName, type TicketGrant } from "../../protocol/direct.js";
 import { decodeOrNull } from "../../protocol/payload.js";
 import { membersSubject } from "../../protocol/subjects.js";
@@ -16,7 +17,7 @@ import type { FallbackReason } from "../options/activity.js";
 import type { Destination } from "../routing/way.js";
 import { CallerSessions, type CallerSessionsPort } from "./caller-sessions.js";
 import { DirectCall, type DirectCallPort, type RoutableCall } from "./direct-call.js";
-import { logFallback } from "./fallback-log.js";
+import { logBlockedRoute, logFallback } from "./fallback-log.js";
 import { IDLE_MS, type RouteMember } from "./route-member.js";
 import { RouteMembers } from "./route-members.js";
 import { RouteTickets, type RouteTicketsPort, type Sharer } from "./route-tickets.js";
@@ -41,6 +42,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
   readonly #logged = new Set<FallbackReason>();
   readonly #alarm = new Alarm(this);
   #lists: Subscription | null = null;
+  #hasLoggedBlock = false;
 
   constructor(port: RoutePort, group: string, tree: Destination) {
     this.core = port.core;
@@ -85,9 +87,17 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
   }
 
   /** An answer through the tree has offered a direct route for this call's operation. */
-  offered(call: RoutableCall): void {
+  offered(call: RoutableCall, { status }: Outcome): void {
     call.route ??= pinnedReason(call) ?? "noTicket";
     if (pinnedReason(call) === null) this.askForTicket(call.content.name, call.sharer);
+    if (call.route === "noSession" && status === "completed") this.#logIfBlocked(call);
+  }
+
+  /** The call has reached a member through the tree, although none answers directly. */
+  #logIfBlocked({ content: { name } }: RoutableCall): void {
+    if (this.#hasLoggedBlock || !this.members.seemBlocked(this.core.now())) return;
+    this.#hasLoggedBlock = true;
+    logBlockedRoute(this.core, { target: this.group, name });
   }
 
   askForTicket(operation: string, sharer: Sharer | null): void {
