@@ -12,6 +12,7 @@ import { decodeRecord, encodeRecord } from "../../../machines/workflows/typed-va
 import { OrchestrationError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { countLoss } from "../../tree/node/events/counted-losses.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { wallMs } from "../execution/waiting.js";
 import {
@@ -87,8 +88,9 @@ async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSig
     if (codeOf(error) === SIGNAL_TAKEN) return;
     if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND"].includes(codeOf(error))) throw error;
     if (!(await queue.remove(key))) return;
-    const fields = { event: "workflows.signalDropped", path: port.node.path, runId: id, signal: name };
-    coreOf(port.node)?.log.warn(fields, `a signal from a transaction was dropped: ${textOf(error)}`);
+    const core = coreOf(port.node);
+    const loss = { target: `the run ${id}`, type: `the committed signal ${name}`, count: 1, why: textOf(error) };
+    if (core !== undefined) countLoss(core, loss, { event: "workflows.signalDropped", runId: id, signal: name });
   }
 }
 

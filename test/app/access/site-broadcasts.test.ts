@@ -51,13 +51,17 @@ it.each(["site", "replica"])("passes the site's own rule in order, if the %s use
   expect(shop.logged("live.broadcastLost")).toEqual([]);
 });
 
-it("logs each lost broadcast of a confined site", async () => {
+it("counts each lost broadcast of a confined site", async () => {
   const { shop, heard, join, broadcast } = await start({ confine: () => ({}) }, {});
   await join();
-  await broadcast(1, 2);
+  await broadcast(1, 2, 3);
+  await shop.world.run(60_000);
   expect(heard).toEqual([]);
   const lost = { path: "shop.site", err: { code: "FORBIDDEN" } };
-  expect(shop.logged("live.broadcastLost")).toMatchObject([lost, lost]);
+  expect(shop.logged("live.broadcastLost")).toMatchObject([
+    { ...lost, count: 1 },
+    { ...lost, count: 2 },
+  ]);
 });
 
 it("passes a root's rule that keeps only the replicas from calling the site", async () => {

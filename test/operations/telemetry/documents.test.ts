@@ -30,9 +30,15 @@ function loggedIn(source: string): readonly string[] {
   );
 }
 
+/** `countLoss` warns under the event in its last argument. */
+function countedIn(source: string): readonly string[] {
+  return Array.from(source.matchAll(/\bcountLoss\([^{)]*\{ event: "([^"]+)/g), ([, event]) => `${event} warn`);
+}
+
 test("docs/reference/log-events.md has every event that is logged, with its levels, and no other", () => {
   const files = readdirSync(new URL("src", ROOT), { recursive: true, encoding: "utf8" });
-  const logged = files.filter((file) => file.endsWith(".ts")).flatMap((file) => loggedIn(read(`src/${file}`)));
+  const sources = files.filter((file) => file.endsWith(".ts")).map((file) => read(`src/${file}`));
+  const logged = [...sources.flatMap(loggedIn), ...sources.flatMap(countedIn)];
   const listed = rowsOf("docs/reference/log-events.md").flatMap(([event, levels = ""]) =>
     levels.split(", ").map((level) => `${event} ${level}`),
   );

@@ -1,6 +1,6 @@
 /**
  * Reports the events that did not reach their targets, in the log and as incidents: the first at once, and later ones
- * together, once a minute.
+ * together, once a minute. A node that has ended keeps no timer, so it reports the rest of a burst when that is over.
  */
 import { pathBelow } from "../../protocol/path.js";
 import type { Loss, LossLog } from "../../protocol/post.js";
@@ -9,9 +9,16 @@ import type { OperatedNode } from "../operating/operated-node.js";
 const INTERVAL_MS = 60_000;
 const TARGETS_MAX = 6;
 
+/** The log event of a loss that is no `machine.dropped`, with that event's own fields. */
+export interface LossFields {
+  readonly event: string;
+  readonly [name: string]: unknown;
+}
+
 interface Drops {
   /** The line names its sender, target, type and reason. */
   readonly latest: Loss;
+  readonly fields: LossFields | undefined;
   readonly count: number;
   /** The first few that have lost events. */
   readonly targets: readonly string[];
@@ -21,7 +28,8 @@ interface Drops {
   readonly level: "info" | "warn";
 }
 
-type DroppingNode = Pick<OperatedNode, "core" | "needIncidents">;
+/** Without `needIncidents`, losses go only to the log. */
+type DroppingNode = Pick<OperatedNode, "core"> & Partial<Pick<OperatedNode, "needIncidents">>;
 
 export class DroppedEvents implements LossLog {
   readonly #node: DroppingNode;
@@ -39,7 +47,7 @@ export class DroppedEvents implements LossLog {
     return !this.#node.core.isOver;
   }
 
-  note(loss: Loss): void {
+  note(loss: Loss, fields?: LossFields): void {
     const former = this.#unlogged;
     const level = this.#isExpected(loss) ? (former?.level ?? "info") : "warn";
     // A warning must show a loss that is the reason for it, and as much of it as is known.
@@ -49,6 +57,7 @@ export class DroppedEvents implements LossLog {
     this.#unlogged = {
       targets: isNamed ? targets : [...targets, loss.target],
       latest: isWeaker ? former.latest : loss,
+      fields: isWeaker ? former.fields : fields,
       count: (former?.count ?? 0) + loss.count,
       unknownCount: (former?.unknownCount ?? 0) + (loss.isUnknown === true ? loss.count : 0),
       isLowerBound: former?.isLowerBound === true || loss.isLowerBound === true,
@@ -59,19 +68,32 @@ export class DroppedEvents implements LossLog {
 
   #log(): void {
     const drops = this.#unlogged;
-    const { log, path, isOver } = this.#node.core;
+    const { core } = this.#node;
+    const { log, path } = core;
     this.#unlogged = null;
-    this.#isQuiet = drops !== null && !isOver;
+    this.#isQuiet = drops !== null;
     if (drops === null) return;
     const { count, unknownCount, isLowerBound, level } = drops;
     const { sender = path, target, type } = drops.latest;
     const doubts = { ...(unknownCount > 0 && { unknownCount }), ...(isLowerBound && { isLowerBound }) };
-    const fields = { event: "machine.dropped", path, target, type, count, ...doubts };
+    const own = drops.fields ?? { target, type };
+    const fields = { event: "machine.dropped", path, ...own, count, ...doubts };
     const message = messageOf(drops, path);
     if (level === "warn") log.warn(fields, message);
     else log.info(fields, message);
     if (level === "warn") noteDrop(this.#node, sender, message);
-    if (!isOver) this.#node.core.wait(() => this.#log(), INTERVAL_MS);
+    if (core.isOver) this.#logAfterBurst(core.now() + INTERVAL_MS);
+    else core.wait(() => this.#log(), INTERVAL_MS);
+  }
+
+  /** Logs after the first event-loop iteration that has brought no further loss, or at `latestAtMs`. */
+  #logAfterBurst(latestAtMs: number): void {
+    const { core } = this.#node;
+    const seen = this.#unlogged;
+    core.options.clock.defer(() => {
+      if (this.#unlogged === seen || core.now() >= latestAtMs) this.#log();
+      else this.#logAfterBurst(latestAtMs);
+    });
   }
 }
 
@@ -90,9 +112,9 @@ function messageOf({ latest, count, targets, unknownCount, isLowerBound }: Drops
 }
 
 /** The incident is filed under the sending node. For an actor, that is its host, and the text names the actor. */
-export function noteDrop(node: DroppingNode, sender: string, message: string): void {
+function noteDrop(node: DroppingNode, sender: string, message: string): void {
   const { path } = node.core;
   const isActor = sender.includes("/");
   const isBelow = !isActor && pathBelow(path, sender) !== null;
-  node.needIncidents().note("drop", isBelow ? sender : path, isActor ? `${sender} ${message}` : message);
+  node.needIncidents?.().note("drop", isBelow ? sender : path, isActor ? `${sender} ${message}` : message);
 }
