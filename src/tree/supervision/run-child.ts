@@ -103,7 +103,7 @@ export async function runChild(
   const life = new Life();
   const unlisten = channel.listen((received) => {
     const message = asToChild(received);
-    if (message?.[1] === "stop") life.shutDown(message[2], "supervisor", message[3] ?? "autonomous");
+    if (message?.[1] === "stop") life.shutDown(message[2], "supervisor", message[3]);
   });
   const order = await hello(channel);
   const transport = new PortTransport(channel, order);

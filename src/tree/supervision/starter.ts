@@ -50,7 +50,11 @@ export interface StartContext {
 export interface StartedChild {
   /** Resolves when it is certainly gone; never rejects. */
   readonly exited: Promise<ChildExit>; // ST1
-  /** Asks it to end in order within so many milliseconds. May be called again. Never throws. */
+  /**
+   * Asks it to end in order within so many milliseconds. May be called again. Never throws.
+   *
+   * To end a node, call its `shutdownTree` before you return. A later call also ends the nodes that have joined below it.
+   */
   stop(timeoutMs: number): void;
   /** Ends it at once. May be called again. Never throws. */
   kill(): void;

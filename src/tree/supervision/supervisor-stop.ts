@@ -1,6 +1,6 @@
 /**
  * Tells a supervisor's stop from an explicit `shutdownTree`. Starters, including those that users write, stop a child by
- * calling its `shutdownTree`, but only the explicit call ends autonomous descendants.
+ * calling its `shutdownTree`, but only the explicit call ends descendants that others have started.
  *
  * The supervisor calls a starter's `stop` within `whileSparing`, and `shutdownTree` reads `sparedNow`. A starter that
  * passes the stop to another thread, process or timer carries the value there.

@@ -37,7 +37,7 @@ export const FLEET_MUTATIONS: readonly Mutation[] = [
   known("shutdown-spares-sites", "an explicit shutdownTree leaves autonomous descendants running", {
     file: "src/tree/node/create-node.ts",
     find: "spared: sparedNow()",
-    replace: 'spared: "autonomous"',
+    replace: 'spared: "unsupervised"',
   }),
   known("site-forgotten", "a parent forgets an offline site after five minutes", {
     file: "src/tree/node/children/absentees.ts",

@@ -169,13 +169,13 @@ describe.each([
     ["stop", (hq) => hq.stop()],
     ["terminateChild", (hq) => hq.terminateChild("north")],
     ["failure", (hq) => hq.fail("broken")],
-  ])("outlives an ancestor's %s, which ends ordinary nodes", async (_name, act) => {
+  ])("outlives an ancestor's %s, as ordinary nodes do", async (_name, act) => {
     const { hq, near, town, far } = await deploy();
     void act(hq);
     await fleet.run(500);
-    expect(far.status.reasons).toEqual(["uplink"]);
+    expect([near, town, far].map(({ status }) => status.reasons)).toEqual([["uplink"], ["uplink"], []]);
     await fleet.run(30_000);
-    expect(living(near, town, far)).toEqual([true, false, true]);
+    expect(living(near, town, far)).toEqual([true, true, true]);
   });
 
   it.each([false, true])("ends with shutdownTree (after a stop has begun: %s)", async (isStopping) => {

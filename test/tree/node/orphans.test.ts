@@ -56,7 +56,7 @@ describe("policies", () => {
     expect([ran, child.state]).toEqual([["first", "second"], "SYNCHRONIZED"]);
   });
 
-  test('"stop": the node and everything below it end once the parent is declared dead', async () => {
+  test('"stop": the node ends once the parent is declared dead, and its remote child becomes an orphan', async () => {
     const world = new World();
     const shop = world.node({ path: "shop", children: [{ id: "a" }] });
     const a = world.node({ path: "shop.a", children: [{ id: "x" }], onOrphaned: "stop" });
@@ -69,8 +69,9 @@ describe("policies", () => {
     await world.run(7_900);
     expect(reasons).toEqual([[], []]);
     await world.run(5_100);
-    expect(reasons).toEqual([[{ reason: "orphaned" }], [{ reason: "shutdown" }]]);
+    expect(reasons).toEqual([[{ reason: "orphaned" }], []]);
     expect(await a.ended).toBe("orphaned");
+    expect(x.status.reasons).toEqual(["uplink"]);
   });
 
   test('"stop": a parent that is only silent for a while is waited for', async () => {

@@ -18,7 +18,7 @@ async function running(
 }
 
 describe("any_significant", () => {
-  test("the first significant child that finishes shuts the whole tree down", async () => {
+  test("the first significant child that finishes shuts the node down, with the children that it started", async () => {
     const { world, shop, of, remote, decisions } = await running("any_significant", { a: SIGNIFICANT, b: SIGNIFICANT });
     await world.end(of("a").latest);
     expect(await world.settle(shop.ended)).toBe("shutdown");
@@ -26,7 +26,9 @@ describe("any_significant", () => {
       { id: "a", exit: "normal", reason: "significant child a ended: stopped" },
     ]);
     for (const id of ["b", "c"]) expect(await world.settle(of(id).latest.ended, 1)).toBe("shutdown");
-    expect(await world.settle(remote.ended, 1_000)).toBe("shutdown");
+    await world.run(60_000);
+    expect(remote.state).toBe("DEGRADED");
+    await world.end(remote);
     await world.run(60_000);
     expect(["a", "b", "c"].map((id) => of(id).attempts)).toEqual([1, 1, 1]);
     expect(world.clock.pending).toBe(0);

@@ -3,6 +3,7 @@ import { type ChildExit, createNode, type Node, type NodeOptions } from "../../.
 import type { StartContext, StartedChild, Starter } from "../../../src/tree/supervision/starter.js";
 import { exitOfEnd } from "../../../src/tree/supervision/exit.js";
 import { watchFailure } from "../../../src/tree/supervision/in-process.js";
+import { sparedNow, whileSparing } from "../../../src/tree/supervision/supervisor-stop.js";
 import type { Process, World } from "../node/kit.js";
 import type { Incarnations } from "./kit.js";
 
@@ -63,11 +64,13 @@ interface Hosted {
 function asStarted(hosted: Hosted): StartedChild {
   const { world, process, node, options } = hosted;
   const kill = (): void => void world.clock.setTimeout(() => process.kill(), options.killMs ?? 0);
-  return {
-    exited: exitOf(hosted),
-    stop: (timeoutMs) => process.clock.defer(() => void node.shutdownTree({ timeoutMs: Math.max(1, timeoutMs) })),
-    kill,
+  const stop = (timeoutMs: number): void => {
+    const spared = sparedNow();
+    process.clock.defer(
+      () => void whileSparing(spared, () => node.shutdownTree({ timeoutMs: Math.max(1, timeoutMs) })),
+    );
   };
+  return { exited: exitOf(hosted), stop, kill };
 }
 
 /** A process ends with its node, or is killed; the operating system tells its parent, if that still runs. */

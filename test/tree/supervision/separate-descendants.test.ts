@@ -8,7 +8,7 @@ import { isRunning, runProgram } from "./processes.js";
 
 test.each([
   ["crashes", "SIGKILL", { site: true, near: true, far: true }],
-  ["stops", "SIGTERM", { site: true, near: false, far: false }],
+  ["stops", "SIGTERM", { site: true, near: true, far: true }],
   ["shuts the tree down", "SIGUSR2", { site: false, near: false, far: false }],
 ] as const)("when the supervisor %s (%s), these keep running: %o", async (_, signal, running) => {
   await using server = await startNatsServer();

@@ -90,8 +90,8 @@ export class Handovers {
     const leftMs = deadlineAtMs - core.now();
     if (leftMs <= 0) return link.close("child.died", "it took too long to leave its path"); // HO2
     if (link.isLost) return link.close("child.died", "it fell silent after a newer process had taken its path");
-    // An autonomous node may have admitted children since its last report. They go on under its successor.
-    link.sendStop(Math.ceil(leftMs), REASON, link.isAutonomous ? "unsupervised" : "autonomous");
+    // The process may have admitted children since its last report. They go on under its successor.
+    link.sendStop(Math.ceil(leftMs), REASON, "unsupervised");
     core.wait(() => this.#urge(link, deadlineAtMs), Math.ceil(Math.min(REPEAT_MS, leftMs)));
   }
 
