@@ -1,10 +1,11 @@
 /** An application whose root has sites as children. */
 import { expect, it } from "vitest";
+import { createMachine } from "xstate";
 import { actors } from "../../src/actors/cluster/actors.js";
 import { memoryActors } from "../../src/actors/state/memory.js";
 import { startApp } from "../../src/app.js";
 import { stores } from "../../src/coordination/store/store.js";
-import { createNode, type Node } from "../../src/index.js";
+import { createNode, type Node, nodeChildren } from "../../src/index.js";
 import { testApp } from "../../src/testing/index.js";
 import { Fleet as Nodes } from "../tree/node/fleet-kit.js";
 import { Fleet, runTasks } from "./fleet.js";
@@ -45,6 +46,22 @@ it.each(["kill", "stop"])("continues documents and reported state after a %s of 
   await fleet.within(1_000, runTasks(second));
   await fleet.within(1_000, stores(site).put("sites/oslo/open", true));
   await expect(fleet.within(1_000, stores(site).put("prices", 0))).rejects.toThrow("shop.oslo may not write");
+});
+
+it("keeps a runner that has joined a machine of the root through a deploy", async () => {
+  const fleet = new Fleet();
+  const statuses: unknown[] = [];
+  const machine = createMachine({
+    invoke: { src: nodeChildren },
+    on: { "node.child": { actions: ({ event }) => void statuses.push(event["status"]) } },
+  });
+  fleet.root = { children: [{ id: "hosts", machine }] };
+  const [first] = await fleet.startThree();
+  const runner = fleet.world.process("h1", (here) => createNode({ path: "shop.hosts.h1", ...here, logger: "silent" }));
+  await fleet.within(5_000, runner.until("SYNCHRONIZED"));
+  await fleet.within(30_000, first.app.stop());
+  await fleet.world.run(30_000);
+  expect([runner.state, statuses]).toEqual(["SYNCHRONIZED", ["up", "up"]]);
 });
 
 it.each([

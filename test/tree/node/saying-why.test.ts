@@ -42,6 +42,13 @@ describe("until()", () => {
     expect(await waitInVain(world, a)).toContain("its parent shop has never answered: check that it runs");
   });
 
+  test("says where a parent belongs that may be a singleton", async () => {
+    const world = new World();
+    const runner = world.node({ path: "shop.hosts.h1" });
+    await runner.start();
+    expect(await waitInVain(world, runner)).toMatch(/singleton.*parts\.root\.children/);
+  });
+
   test("says that the node was not started, or is cut off", async () => {
     const world = new World();
     const shop = world.node({ path: "shop.a" });

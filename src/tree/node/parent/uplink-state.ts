@@ -26,7 +26,7 @@ export function absenceOf(core: NodeCore, state: UplinkState, channel: Channel |
   const same = `uses the same server, tree (${tree}) and namespace (${namespace})`;
   if (core.isClient)
     return `${parent} has never answered: check that it runs and ${same}, and that this user has its clientPermissions`;
-  return `${parent} has never answered: check that it runs, has a parent itself unless it is the root, and ${same}; a pool must be declared by its parent${leafAdvice(core)}`;
+  return `${parent} has never answered: check that it runs, has a parent itself unless it is the root, and ${same}; a pool must be declared by its parent; no node can join at a singleton's address, so move such a parent to parts.root.children${leafAdvice(core)}`;
 }
 
 /** The server's denial of a subject that the session needs. */
