@@ -1,6 +1,6 @@
 /** The order of the steps in the machines' sequence diagram, and its bounds. */
 import { expect, test } from "vitest";
-import { clockOffsets, inOrder } from "../../../src/operations/observe/machine-sequence/order.js";
+import { clockErrorMs, clockOffsets, inOrder } from "../../../src/operations/observe/machine-sequence/order.js";
 import {
   chooseColumns,
   type History,
@@ -23,6 +23,17 @@ test("machines that answer each other within one millisecond keep the order of c
   ]) {
     expect(inOrder(histories).map(({ event }) => event)).toEqual(["1", "2", "3", "4", "5"]);
   }
+});
+
+test("an effect follows its cause, although the correction of its clock is a little wrong", () => {
+  const histories = [
+    [step("late", "add", "bell", 97)],
+    [step("bell", "ring", "", 100)],
+    [step("other", "tick", "", 99)],
+  ];
+  const eventsWith = (doubtMs: number) => inOrder(histories, () => doubtMs).map(({ event }) => event);
+  expect(eventsWith(clockErrorMs({ minMs: 0, maxMs: 6 }))).toEqual(["ring", "add", "tick"]);
+  expect(eventsWith(2)).toEqual(["add", "tick", "ring"]);
 });
 
 test("a machine's own order outlasts a clock that is set back", () => {

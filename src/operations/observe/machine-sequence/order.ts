@@ -47,15 +47,26 @@ function middleOf(group: readonly ClockLead[]): number {
   return Math.round((minMs + maxMs) / 2);
 }
 
-/** Keeps the order of each machine's own steps. Within one millisecond, a sender's step precedes that of its receiver. */
-export function inOrder<Step extends OrderedStep>(histories: readonly (readonly Step[])[]): Step[] {
+/** By how much a corrected time may be wrong: half of the round trip that measured its clock, and its rounding. */
+export function clockErrorMs(lead: ClockLead | null): number {
+  return lead === null ? 0 : Math.ceil((lead.maxMs - lead.minMs) / 2) + 1;
+}
+
+/** By how much the times of two machines may be wrong against each other, in milliseconds. */
+type Doubt = (one: string, other: string) => number;
+
+/** Keeps the order of each machine's own steps. Where times cannot tell, a sender's step precedes that of its receiver. */
+export function inOrder<Step extends OrderedStep>(
+  histories: readonly (readonly Step[])[],
+  doubtMs: Doubt = () => 0,
+): Step[] {
   const queues = histories.map((steps) => steps.toReversed());
   const ordered: Step[] = [];
   const lastPlaces = new Map<string, number>();
   for (;;) {
     const heads = queues.flatMap((queue) => queue.slice(-1));
     if (heads.length === 0) return ordered;
-    const next = firstOf(heads, lastPlaces);
+    const next = firstOf(heads, lastPlaces, doubtMs);
     queues.find((queue) => queue.at(-1) === next)?.pop();
     lastPlaces.set(next.to, ordered.length);
     ordered.push(next);
@@ -63,12 +74,20 @@ export function inOrder<Step extends OrderedStep>(histories: readonly (readonly 
 }
 
 /** If machines answer each other, each waits for another. Then the one whose sender has stepped last goes first. */
-function firstOf<Step extends OrderedStep>(heads: readonly Step[], lastPlaces: ReadonlyMap<string, number>): Step {
+function firstOf<Step extends OrderedStep>(
+  heads: readonly Step[],
+  lastPlaces: ReadonlyMap<string, number>,
+  doubtMs: Doubt,
+): Step {
   const earliestMs = Math.min(...heads.map(({ atMs }) => atMs));
-  const tied = heads.filter(({ atMs }) => atMs === earliestMs);
-  const waitsForSender = ({ from, to, isFromMachine }: Step): boolean =>
-    isFromMachine && from !== to && tied.some((other) => other.to === from);
+  const possibleCauseOf = ({ from, to, isFromMachine, atMs }: Step): Step | undefined =>
+    heads.find((other) => isFromMachine && from !== to && other.to === from && other.atMs <= atMs + doubtMs(from, to));
+  const candidates = new Set(heads.filter(({ atMs }) => atMs === earliestMs));
+  for (const step of candidates) {
+    const cause = possibleCauseOf(step);
+    if (cause === undefined) return step;
+    candidates.add(cause);
+  }
   const senderPlaceOf = ({ from }: Step): number => lastPlaces.get(from) ?? -1;
-  const free = tied.find((step) => !waitsForSender(step));
-  return free ?? tied.reduce((first, step) => (senderPlaceOf(step) > senderPlaceOf(first) ? step : first));
+  return [...candidates].reduce((first, step) => (senderPlaceOf(step) > senderPlaceOf(first) ? step : first));
 }

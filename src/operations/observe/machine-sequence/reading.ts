@@ -4,7 +4,7 @@ import { param } from "../params.js";
 import { reading, type Source } from "../source.js";
 import { type Candidates, findCandidates } from "./candidates.js";
 import { readHistory, unreadHistory } from "./histories.js";
-import { clockOffsets, inOrder } from "./order.js";
+import { clockErrorMs, clockOffsets, inOrder } from "./order.js";
 import {
   chooseColumns,
   filtered,
@@ -92,6 +92,11 @@ function sequenceOf(
 ): MachineSequence {
   const offsets = clockOffsets(histories.map(({ clockLead }) => clockLead));
   const offsetsByName = new Map(histories.map(({ name }, place) => [name, offsets[place] ?? 0]));
+  const errorsByName = new Map(histories.map(({ name, clockLead }) => [name, clockErrorMs(clockLead)]));
+  const doubtMs = (one: string, other: string): number =>
+    offsetsByName.get(one) === offsetsByName.get(other)
+      ? 0
+      : (errorsByName.get(one) ?? 0) + (errorsByName.get(other) ?? 0);
   const concernsScope = ({ to, from, isFromMachine }: MachineStep): boolean =>
     isInScope(scope, to) || (isFromMachine && isInScope(scope, from));
   const isWanted = (step: MachineStep): boolean => concernsScope(step) && (!onlyProblems || isProblem(step));
@@ -112,7 +117,10 @@ function sequenceOf(
   };
   return {
     columns: names.map(columnOf),
-    steps: inOrder(shown.map(({ steps }) => steps)),
+    steps: inOrder(
+      shown.map(({ steps }) => steps),
+      doubtMs,
+    ),
     machinesLeftOut: involved.size - names.length,
     unreadElsewhere: unread.length - unreadInScope.length,
     isSample: candidates.isSample || candidates.actors.length > ACTORS_READ_MAX,
