@@ -57,6 +57,11 @@ export class HeldLease {
     return this.#provenMs + this.#leaseMs / 3;
   }
 
+  /** How long it is certain to last without another answer, in milliseconds; 0 once it is lost. */
+  leftMs(nowMs: number): number {
+    return this.stateAt(nowMs) === "lost" ? 0 : this.#sureUntilMs - nowMs;
+  }
+
   /** When its state changes next if the host does not answer, milliseconds. */
   changesAtMs(nowMs: number): number {
     return nowMs < this.#suspendedAtMs ? this.#suspendedAtMs : this.#sureUntilMs;

@@ -96,6 +96,13 @@ export class UsedLease {
     return this.#state;
   }
 
+  /** How long it is certain to last, in milliseconds. If that is 0, its signal has aborted. */
+  get leftMs(): number {
+    const nowMs = this.#port.node.clock.now();
+    this.#look(nowMs);
+    return this.#held.leftMs(nowMs);
+  }
+
   /** How long its host keeps it without a word, milliseconds. */
   get leaseMs(): number {
     return this.#held.leaseMs;

@@ -1,5 +1,6 @@
 /** What a holder has of his locks. */
 import type { LockGrant, LockRequest } from "../../../machines/locks/requests.js";
+import { tieToLease } from "../../base/async/leased-signals.js";
 import { InvalidOptionError, RequestRefusedError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
 import { codeOf } from "../../base/mishaps.js";
@@ -122,6 +123,8 @@ export class GrantedLock implements HeldLock {
   #follow(signal: AbortSignal): AbortController {
     const lost = guardedController("a lock");
     if (this.#release !== null) return lost;
+    const leftMs = (): number => (this.#release === null ? this.#lease.leftMs : Infinity);
+    tieToLease(lost.signal, () => leftMs);
     if (signal.aborted) lost.abort(signal.reason);
     else this.#forget.push(onAbort(signal, () => lost.abort(signal.reason)));
     return lost;

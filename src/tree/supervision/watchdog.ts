@@ -4,6 +4,8 @@
  * Node has no signal for a parent's death. So a small process in a session of its own reads the groups from a pipe, and
  * acts when the pipe closes. It runs only while there are groups, and never keeps this process alive. Its program is a
  * string, because a bundled application has no file for it.
+ *
+ * It also kills a group at its _deadline_, which it can do while this process is frozen (`lease-deadlines.ts`).
  */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -26,13 +28,40 @@ export const FIFO_PREFIX = "fractal-tree-output-";
 const POLLS = 50;
 const POLL_MS = 100;
 
-/** Reads lines of `+ STEP:ID` and `- STEP:ID`. A shell needs a fraction of Node's memory. */
+const DEADLINE_STEP_MS = 10;
+
+/**
+ * Reads lines of `+ STEP:ID` and `- STEP:ID`. A shell needs a fraction of Node's memory.
+ *
+ * A line `@ SECONDS -ID -ID SECONDS -ID` replaces all deadlines: wait, kill these groups, wait again. `read` has no
+ * portable timeout, so one subshell keeps the time for all groups. It stays until it is cancelled, so that its process id
+ * is not reused.
+ */
 const SHELL_PROGRAM = `# fractal-tree watchdog
 trap '' HUP INT TERM
 groups=' '
+timer=
+nap() { sleep "$1" & sleeper=$!; wait $sleeper; }
+keep_deadlines() {
+  trap 'kill -s KILL $sleeper; wait $sleeper; exit' USR1
+  for word in $1; do
+    case $word in -*) kill -s 0 $$ && kill -s KILL -- "$word" ;; *) nap "$word" || nap "\${word%.*}" ;; esac
+  done
+  while kill -s 0 $$ && nap 60; do :; done
+}
+set_deadlines() {
+  [ -z "$timer" ] || { kill -s USR1 $timer; wait $timer; }
+  timer=
+  [ -z "$1" ] || { keep_deadlines "$1" & timer=$!; }
+}
 while read -r change group; do
-  if [ "$change" = + ]; then groups="$groups$group "; else groups="\${groups%% $group *} \${groups#* $group }"; fi
+  case $change in
+    +) groups="$groups$group " ;;
+    -) groups="\${groups%% $group *} \${groups#* $group }" ;;
+    @) set_deadlines "$group" ;;
+  esac
 done
+set_deadlines ''
 drain() {
   case $(readlink "$1") in */${FIFO_PREFIX}*) (cat <&4 3>&- &) 3<>"$1" 4<"$1" ;; esac
 }
@@ -82,7 +111,14 @@ const poll = (polls) => {
   }
   if (groups.size > 0) setTimeout(poll, ${POLL_MS}, polls + 1);
 };
+let timer;
+const keepDeadlines = (words) => {
+  clearTimeout(timer);
+  while (words[0]?.startsWith("-")) kill(Number(words.shift()), "SIGKILL");
+  if (words.length > 0) timer = setTimeout(keepDeadlines, 1000 * words.shift(), words).unref();
+};
 require("readline").createInterface({ input: process.stdin }).on("close", () => poll(0)).on("line", (line) => {
+  if (line.startsWith("@")) return keepDeadlines(line.split(" ").slice(1));
   const [change, step, id] = line.split(/[ :]/);
   if (change === "+") groups.set(Number(id), step);
   else groups.delete(Number(id));
@@ -91,6 +127,7 @@ require("readline").createInterface({ input: process.stdin }).on("close", () => 
 export class Watchdog {
   readonly #shell: string;
   readonly #groups = new Set<string>();
+  #deadlines: ReadonlyMap<number, number> = new Map();
   #pipe: Socket | null = null;
 
   constructor(shell = "/bin/sh") {
@@ -104,6 +141,12 @@ export class Watchdog {
     if (this.#pipe === null) this.#start();
     else this.#pipe.write(`+ ${group}\n`);
     return () => this.#forget(group);
+  }
+
+  /** Replaces the times, by `performance.now()`, at which watched groups are killed. The keys are the groups' ids. */
+  setDeadlines(deadlines: ReadonlyMap<number, number>): void {
+    this.#deadlines = deadlines;
+    this.#pipe?.write(deadlinesLine(deadlines));
   }
 
   #forget(group: string): void {
@@ -138,6 +181,7 @@ export class Watchdog {
     // Under Bun, the pipe has no `unref` and needs none.
     pipe.on("error", () => {}).unref?.();
     pipe.write(Array.from(this.#groups, (group) => `+ ${group}\n`).join(""));
+    if (this.#deadlines.size > 0) pipe.write(deadlinesLine(this.#deadlines));
     this.#pipe = pipe;
     child.once("exit", (code, signal) => {
       if (this.#pipe !== pipe) return;
@@ -146,6 +190,20 @@ export class Watchdog {
       else warnOfFailure(signal ?? `exit code ${code}`);
     });
   }
+}
+
+/** Deadlines that lie close together share the earliest one, because each wait costs the shell a process. */
+function deadlinesLine(deadlines: ReadonlyMap<number, number>): string {
+  const words = ["@"];
+  let reachedMs = performance.now();
+  for (const [id, atMs] of [...deadlines].toSorted(([, one], [, other]) => one - other)) {
+    if (atMs - reachedMs >= DEADLINE_STEP_MS) {
+      words.push(((atMs - reachedMs) / 1_000).toFixed(3));
+      reachedMs = atMs;
+    }
+    words.push(`-${id}`);
+  }
+  return `${words.join(" ")}\n`;
 }
 
 /** The environment of this package's own small processes. NODE_OPTIONS would load the application's hooks into them. */

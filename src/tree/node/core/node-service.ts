@@ -10,6 +10,8 @@ export interface NodeService {
   readonly lastAnswers?: () => Promise<void>;
   /** Reports that the stop waits no longer. Next, the node rejects its own calls and runs the `onStop` hooks. */
   readonly endingCalls?: () => void;
+  /** Reports that the node can no longer act, however it has ended. It still waits for its children and its hooks. */
+  readonly closed?: () => void;
   /** Begins `node.drain()`. The node takes commands until this resolves. Returns null if it need not wait. */
   readonly prepareDrain?: () => Promise<unknown> | null;
   /** Reports that `node.drain()` has made the node reject new commands. */
