@@ -12,7 +12,7 @@ const EXAMPLE = /^ *\* ```ts\n([\s\S]*?)^ *\* ```$/gm;
 /** What the examples take for granted. */
 const PREAMBLE = `import { type ChildFailure, type Commands, contract, clientName, createClient, createNode, elect, failureOf, HandlerError, hostMachine, type LogMachine, memoryLog, memoryTransport, type Node, operation, type Term, watchLeader } from "fractal-tree";
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
-import { barriers, elections, guardRequests, guardTransaction, hosting, hostStatus, locks, readGuarded, replicas, singleton, type SqlClient, stores, tasks, useMachine, writeGuarded } from "fractal-tree/services";
+import { barriers, elections, guardRequests, guardTransaction, holdLock, hosting, hostStatus, locks, readGuarded, replicas, singleton, type SqlClient, stores, tasks, useMachine, writeGuarded } from "fractal-tree/services";
 import { dashboard, serveInspector } from "fractal-tree/dashboard";
 import { raftLog, raftOperator } from "fractal-tree/raft";
 import { prometheusMetrics } from "fractal-tree/prometheus";

@@ -81,7 +81,7 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     get: (id: string): unknown => options.system().get(id),
     getAll: () => (options.system() as ListingSystem).getAll?.(),
   });
-  surround(parent.system, { node: options.node });
+  surround(parent.system, { node: options.node, isDurable: true });
   const actor: AnyActorRef = createActor(withInvocationGuards(spec.logic), {
     id: spec.id,
     parent,
