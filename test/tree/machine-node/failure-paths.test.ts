@@ -65,7 +65,7 @@ describe("an invocation", () => {
     const upload = fromPromise(({ signal }) => {
       for (const listener of [kept, kept, removed, { handleEvent }]) signal.addEventListener("abort", listener);
       signal.removeEventListener("abort", removed);
-      return new Promise(() => {});
+      return new Promise((resolve) => signal.addEventListener("abort", resolve));
     });
     const { add, world, settled } = stage();
     const shop = add("shop", { machine: createMachine({ invoke: { src: upload } }) });
