@@ -96,7 +96,7 @@ it("lets a program outlast many leases that are renewed", async () => {
   await expect(runProgram("sleep", ["1.5"], { signal })).resolves.toBeUndefined();
 });
 
-describe.each(["/bin/sh", "/no/shell"])("the watchdog with the shell %s", (shell) => {
+describe.each(["/bin/sh", "/bin/bash", "/no/shell"])("the watchdog with the shell %s", (shell) => {
   function watched(count: number) {
     const watchdog = new Watchdog(shell);
     const sleepers = Array.from({ length: count }, () => spawn("sleep", ["100"], { detached: true }));
