@@ -115,7 +115,9 @@ async function traceParentAndChild({ blocks, folder, node }: Page): Promise<void
   const trace = blocks.flatMap(({ code }) => code.match(/^\S+ → \S+: COORD_.*/gm) ?? []);
   expect(trace).not.toEqual([]);
   const parent = node(["parent.mjs"]);
-  for (const line of trace) await parent.printed(`"${line}"`);
+  // An event has no answer, so the child's next line is that of its own event.
+  const lines = trace.map((line) => line.replace(/COORD_COMPLETE$/, "COORD_STATUS ft-machine@1.send"));
+  for (const line of lines) await parent.printed(`"${line}"`);
   await parent.ended("SIGINT");
 }
 
