@@ -14,14 +14,16 @@ import {
   type Reply,
   REPLY_TO_PREFIX,
   replyToOf,
+  unsendable,
 } from "../../../tree/protocol/reply.js";
 import { surround } from "../../../tree/statechart/host.js";
+import type { OutgoingMessage } from "../../kind/messenger.js";
 import type { ActorAddress } from "../../kind/views.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import type { StepResult } from "../../statechart/durable-actor.js";
 import type { ActorRecord } from "../steps/record.js";
 import type { Step } from "../steps/steps.js";
-import { encodeOutgoing, peekMessage, withoutMarks } from "./messages.js";
+import { type EncodedMessage, encodeOutgoing, peekMessage, type Undeliverable, withoutMarks } from "./messages.js";
 
 export function contains(bytes: Uint8Array, text: string): boolean {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(text);
@@ -68,6 +70,21 @@ function partsOf(value: unknown): Iterable<unknown> {
   return isPlainPrototype(Object.getPrototypeOf(value)) ? Object.entries(value) : [];
 }
 
+/** Encodes a step's message. A reply above the limit becomes a refusal, because the step would fail at each attempt. */
+export function encodeWithin(
+  bytesMax: number,
+  message: OutgoingMessage,
+  encode: (message: OutgoingMessage) => EncodedMessage,
+): EncodedMessage {
+  const encoded = encode(message);
+  const { length } = encoded.data;
+  if (length <= bytesMax || !isReply(message.event)) return encoded;
+  return encode({
+    ...message,
+    event: unsendable(message.event, `it has ${length} bytes, and the limit is ${bytesMax}`),
+  });
+}
+
 /** The event that the asking machine gets for this reply. The tools show it in place of the reply. */
 export function endEventOf(actorId: string, reply: Reply): AnyEventObject {
   const error = errorIn(reply, "its receiver");
@@ -84,10 +101,7 @@ export function withRefusals(context: ShardContext, step: Step): Step {
     letter,
     event: peekMessage(withoutMarks(letter.data))?.event,
   }));
-  const ofLetters = letters.flatMap(({ letter, event }) => {
-    const replyTo = replyToOf(event);
-    return replyTo === undefined ? [] : [refusalTo(replyTo, "ASK_FAILED", letter.reason)];
-  });
+  const ofLetters = letters.flatMap(({ letter, event }) => refusalFor(letter, event, context.bytesMax) ?? []);
   const from = { kind: context.kind.name, id: step.owner?.id ?? letters[0]?.letter.id ?? "" };
   const messages = [...(step.messages ?? [])];
   const unstored: Reply[] = [];
@@ -102,6 +116,14 @@ export function withRefusals(context: ShardContext, step: Step): Step {
   };
   const deadLetters = letters.filter(({ event }) => !isReply(event)).map(({ letter }) => letter);
   return { ...step, messages, deadLetters, done };
+}
+
+/** The asker of a reply that is too large for it still waits. */
+function refusalFor({ data, reason }: Undeliverable, event: unknown, bytesMax: number): Reply | undefined {
+  if (isReply(event))
+    return event.refusal === undefined && data.length > bytesMax ? unsendable(event, reason) : undefined;
+  const replyTo = replyToOf(event);
+  return replyTo === undefined ? undefined : refusalTo(replyTo, "ASK_FAILED", reason);
 }
 
 function sendAs({ node }: ShardContext, actor: ActorAddress, refusal: Reply): void {

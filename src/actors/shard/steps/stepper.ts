@@ -46,7 +46,7 @@ import { type Gap, Timeline } from "./timeline.js";
 import { warnOfUnstarted } from "../handoffs/unstarted-handoffs.js";
 import { contentOf, copyContent } from "../views.js";
 import { addressOf, isReply } from "../../../tree/protocol/reply.js";
-import { endEventOf, refusalsAfter, refusalsAtDeletion } from "../messages/asks.js";
+import { encodeWithin, endEventOf, refusalsAfter, refusalsAtDeletion } from "../messages/asks.js";
 
 type Outgoing = OutgoingMessage | OutgoingTask;
 
@@ -493,8 +493,11 @@ export class Stepper {
     const { kind, bytesMax, random } = this.#context;
     const from = { kind: kind.name, id: this.#id };
     const atMs = wholeNowMs(this.#context);
+    const encode = (message: OutgoingMessage): EncodedMessage => encodeOutgoing(from, message, atMs, meta);
     const messages = outgoing.map((each) =>
-      "prepare" in each ? enqueueCommand(from, each, atMs, random, meta) : encodeOutgoing(from, each, atMs, meta),
+      "prepare" in each
+        ? enqueueCommand(from, each, atMs, random, meta)
+        : encodeWithin(Math.min(bytesMax, this.#port.messageBytesMax(each.kind)), each, encode),
     );
     const bytes = messages.reduce((sum, { data }) => sum + data.length, 0);
     if (bytes > bytesMax)

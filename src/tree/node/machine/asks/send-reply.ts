@@ -5,6 +5,7 @@ import { addressOf, type AskingActor, type Reply, type ReplyAddress, unsendable 
 import { surroundingsOf } from "../../../statechart/host.js";
 import { requireHost } from "../../../statechart/logic.js";
 import { actorNameOf } from "../../../statechart/sender-claims.js";
+import { coreOf } from "../../core/endpoint-core.js";
 import { actorCode } from "../../events/actor-routes.js";
 import type { Endpoint } from "../../node.js";
 import { runtimeOf } from "../../runtime-of.js";
@@ -45,8 +46,9 @@ function toDurableActor(system: object, actor: AskingActor, event: Reply): void 
 }
 
 function sendableCopyOf(system: object, { path, actor }: ReplyAddress, reply: Reply): Reply {
+  const { node } = surroundingsOf(system);
   try {
-    return strictCopyOf(reply) as Reply;
+    return strictCopyOf(reply, node && coreOf(node)) as Reply;
   } catch (error) {
     const runtime = runtimeOf(requireHost(system, "reply") as Endpoint);
     const target = actor === undefined ? path : `${actor.kind}/${actor.id}`;

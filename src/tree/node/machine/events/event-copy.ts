@@ -24,9 +24,9 @@ export function copyOfEvent(event: AnyEventObject): AnyEventObject {
   }
 }
 
-/** @throws if the event cannot be encoded */
-export function strictCopyOf(event: AnyEventObject): AnyEventObject {
-  return eventOf(measuredCopyOf(event));
+/** @throws if the event cannot be encoded, or does not fit into a message of `sender` */
+export function strictCopyOf(event: AnyEventObject, sender?: NodeCore): AnyEventObject {
+  return eventOf(measuredCopyOf(event, sender));
 }
 
 /** Returns a copy and its size. @throws if the event cannot be encoded, or does not fit into a message of `sender` */
