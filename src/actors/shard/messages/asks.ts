@@ -12,6 +12,7 @@ import {
   isReply,
   refusalTo,
   type Reply,
+  REPLY,
   REPLY_TO_PREFIX,
   replyToOf,
   unsendable,
@@ -27,6 +28,13 @@ import { type EncodedMessage, encodeOutgoing, peekMessage, type Undeliverable, w
 
 export function contains(bytes: Uint8Array, text: string): boolean {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(text);
+}
+
+export function hasReplyBefore(messages: readonly Uint8Array[], atMs: number): boolean {
+  return messages.some((data) => {
+    const message = contains(data, REPLY) ? peekMessage(data) : null;
+    return message !== null && isReply(message.event) && message.sentAtMs < atMs;
+  });
 }
 
 /** `before` is the snapshot before the step, and `isHandled` is undefined for one of the actor's own events. */

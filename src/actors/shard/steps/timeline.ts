@@ -4,10 +4,13 @@
  * TLN1. Timers, posts and results go in the order of their times: the deadline, the `post` call, and the end of the work.
  *       A message from another actor, and a result without a time, follow those that are due.
  * TLN2. Each of them waits until all that may be earlier is known. `catch-up.ts` finds that out.
+ * TLN3. A stored reply that was sent before a deadline goes first, with the messages ahead of it. So a pause does not turn an
+ *       answer into a timeout.
  */
 import { isInvoked, MESSAGE_SERIAL, messageAtMs, retryOf, timerAtMs } from "../../../../machines/actors/progress.js";
 import type { ShardContext } from "../context.js";
 import type { HandoffResult } from "../handoffs/handoff-port.js";
+import { hasReplyBefore } from "../messages/asks.js";
 import { postedAtMs } from "../messages/messages.js";
 import type { ActorRecord } from "./record.js";
 
@@ -83,6 +86,7 @@ export class Timeline {
       return mayFollowResult ? { type: "gap", gap: "catchUp" } : { type: "message", place: post.place, isUrgent };
     }
     if (!isUrgent) return hasMessage ? FIRST_MESSAGE : null;
+    if (hasMessage && hasReplyBefore(head.parked, otherMs)) return { type: "message", place: 0, isUrgent }; // TLN3
     const isTimer = timerMs <= resultMs;
     const gap = this.#gapBefore(head, otherMs, nowMs, head.handoffs.length - Number(!isTimer));
     if (gap !== null) return { type: "gap", gap }; // TLN2
