@@ -25,7 +25,36 @@ export const typeOf = (event: Parameters<ReturnType<typeof machineAt>["send"]>[0
 export const fake: Omit<TestApp, keyof App> = { nowMs: 0, writes: [], pass: async () => {} };
 `;
 
-test("a library that wraps the functions which take an address compiles with declarations", async () => {
+const ASKING_LIBRARY = `
+import { setup } from "xstate";
+import { ask, type MachineAddress, machineAt, type Node, reply, type ReplyTo } from "fractal-tree";
+import type {} from "fractal-tree/actors";
+import { actorKind, type App, liveKind } from "fractal-tree/app";
+
+declare const node: Node;
+declare const app: App;
+export type StockEvent = { type: "count"; sku: string; replyTo: ReplyTo<number> } | { type: "clear" };
+const STOCK: MachineAddress<StockEvent> = "shop.stock";
+export const stock = setup({ types: { events: {} as StockEvent } }).createMachine({
+  on: { count: { actions: reply(({ event }) => event.replyTo, 1) } },
+});
+export const durable = actorKind("stock", stock);
+export const live = liveKind("shelf", stock);
+
+export const asks = [ask(STOCK, "count"), ask(STOCK), ask("any.path"), ask(durable, "count"), ask(live)] as const;
+export const asker = setup({ actors: { count: ask(STOCK, "count"), stored: ask(durable, "count") } }).createMachine({});
+export const answer = reply("" as ReplyTo<number>, 1);
+export const handles = [machineAt(node, STOCK), app.actors.of(durable), app.live.of(live)] as const;
+export const methods = [handles[0].ask, handles[1].ask, handles[2].ask] as const;
+export const counted = handles[0].ask({ type: "count", sku: "a" });
+export const spread = { ...machineAt(node, STOCK) };
+export const wrapped = { ask, reply };
+`;
+
+test.for([
+  ["wraps the functions which take an address", LIBRARY],
+  ["exports asks and handles", ASKING_LIBRARY],
+] as const)("a library that %s compiles with declarations", async ([, library]) => {
   await using project = await temporaryFolder();
   const modules = join(project.folder, "node_modules");
   await mkdir(modules);
@@ -41,7 +70,7 @@ test("a library that wraps the functions which take an address compiles with dec
     target: "esnext",
     types: [],
   };
-  await writeFile(join(project.folder, "library.mts"), LIBRARY);
+  await writeFile(join(project.folder, "library.mts"), library);
   await writeFile(join(project.folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files: ["library.mts"] }));
   const compiled = runAsUser(project.folder, join(ROOT, "node_modules/.bin/tsc"));
   expect((await compiled.catch((failure: { stdout: string }) => failure)).stdout).toBe("");

@@ -2,6 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { TYPED_ASKS } from "./typed-asks.js";
 import { TYPED_SENDS } from "./typed-sends.js";
 import { ROOT, runAsUser, temporaryFolder } from "./user-shell.js";
 
@@ -11,6 +12,7 @@ beforeAll(async () => {
   project = await temporaryFolder();
   await writeFile(join(project.folder, "package.json"), "{}");
   await writeFile(join(project.folder, "program.mts"), TYPED_SENDS);
+  await writeFile(join(project.folder, "asks.mts"), TYPED_ASKS);
   await runAsUser(project.folder, "npm", "install", "--no-audit", "--no-fund", "--prefer-offline", "typescript@5.2");
 });
 
@@ -36,7 +38,10 @@ test.for([
     types: [],
     paths,
   };
-  await writeFile(join(project.folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files: ["program.mts"] }));
+  await writeFile(
+    join(project.folder, "tsconfig.json"),
+    JSON.stringify({ compilerOptions, files: ["program.mts", "asks.mts"] }),
+  );
   const tsc = join(typescript === "oldest" ? project.folder : ROOT, "node_modules/.bin/tsc");
   const compiled = runAsUser(project.folder, tsc);
   expect((await compiled.catch((failure: { stdout: string }) => failure)).stdout).toBe("");

@@ -40,7 +40,7 @@ type ReceiverFor<To> = To extends string
   ? { readonly id?: string; readonly create?: Creation<unknown> }
   : To extends { readonly version: string; readonly machine: infer Machine extends AnyStateMachine }
     ? { readonly id: string; readonly create?: Creation<InputFrom<Machine>> }
-    : { readonly id: string };
+    : { readonly id: string; readonly create?: undefined };
 
 type InputFor<To, Type> = ReceiverFor<To> & {
   /** The question, without its `replyTo`. */
@@ -64,7 +64,7 @@ type OutputFor<To, Type> = string extends Type ? unknown : AnswerTo<EventOf<To>,
  * const count = ask("shop.stock", "count"); // its input: { event: { type: "count", sku: "A1" } }
  * ```
  */
-export function ask<To extends Target, Type extends TypeOf<QuestionFor<To>> = TypeOf<QuestionFor<To>>>(
+export function ask<To extends Target, const Type extends TypeOf<QuestionFor<To>> = TypeOf<QuestionFor<To>>>(
   to: To,
   type?: Type,
 ): PromiseActorLogic<OutputFor<To, Type>, InputFor<To, Type>> {
