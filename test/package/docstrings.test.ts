@@ -18,6 +18,7 @@ import { raftLog, raftOperator } from "fractal-tree/raft";
 import { prometheusMetrics } from "fractal-tree/prometheus";
 import { openTelemetryMetrics, openTelemetryTraces } from "fractal-tree/opentelemetry";
 import { memberPath, nodeOperations, pool, poolAt, serveHealth } from "fractal-tree";
+import { ask, reply, type ReplyTo } from "fractal-tree";
 import { callTree, executable, runProgram, machineAt, nodeChildren, nodeOf, sendToNode } from "fractal-tree";
 import { mergers } from "fractal-tree/machines";
 import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, variable, workflows, workSteps } from "fractal-tree/workflows";

@@ -52,8 +52,8 @@ export function postToDurable(host: Endpoint, message: OutgoingMessage): void {
   const replica = replicaMessengerOf(host);
   const proxy = coreOf(host)?.proxy as Endpoint | null | undefined;
   if (replica !== undefined) postAsReplica(host, replica, message);
-  else if (!proxy) ownOutboxOf(host).send(message);
-  else ownOutboxOf(proxy).send(message, host);
+  else if (!proxy) void ownOutboxOf(host).send(message);
+  else void ownOutboxOf(proxy).send(message, host);
 }
 
 function postAsReplica(host: Endpoint, replica: Messenger, message: OutgoingMessage): void {

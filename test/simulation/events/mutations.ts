@@ -23,8 +23,8 @@ export const EVENT_MUTATIONS: readonly Mutation[] = [
   }),
   known("posts-never-expire", "a post waits in its lane for ever", {
     file: "src/tree/node/events/lane.ts",
-    find: "else this.#dropExpired();",
-    replace: "",
+    find: "&& this.#hasValidPost(nowMs)",
+    replace: "&& this.posts.length > 0",
   }),
   known("miss-is-dropped", "a post that misses its singleton is dropped", {
     file: "src/tree/node/events/aliased-events.ts",

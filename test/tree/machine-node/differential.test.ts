@@ -27,6 +27,7 @@ function heldActor(seed: number) {
     inspect: null,
     onStep: ({ view: { value, status } }) => Object.assign(latest, { value, status }),
     onLateError: () => {},
+    refuse: () => {},
   });
   actor.start();
   return { world, clock, actor, latest };

@@ -42,8 +42,9 @@ let loading: Promise<void> | undefined;
 
 /** Resolves when `actorCode.routes` is set, or a failure to load it has been logged. */
 export function loadActorRoutes(core: NodeCore): Promise<void> {
-  const load = async (): Promise<void> => {
-    actorCode.routes ??= (await actorCode.load?.()) ?? null;
-  };
   return (loading ??= load().catch((error: unknown) => core.complain("loading the code for actors", error)));
+}
+
+async function load(): Promise<void> {
+  actorCode.routes ??= (await actorCode.load?.()) ?? null;
 }

@@ -27,7 +27,9 @@ type ValueOf<Answer> = unknown extends Answer ? {} | null | undefined : Answer;
  *
  * @example
  * ```ts
- * const answer = reply(({ event }) => event.replyTo, ({ context }) => context.count);
+ * setup({ types: {} as { events: { type: "count"; replyTo: ReplyTo<number> } } }).createMachine({
+ *   on: { count: { actions: reply(({ event }) => event.replyTo, 7) } },
+ * });
  * ```
  */
 export function reply<
