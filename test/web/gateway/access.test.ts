@@ -2,6 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { z } from "zod";
 import type { App } from "../../../src/app.js";
 import { type ActorAccess, actorGateway, expose } from "../../../src/gateway.js";
 import { eventually } from "../../support/eventually.js";
@@ -46,6 +47,18 @@ describe("permissions", () => {
     expect(first).toEqual([403, expect.stringContaining("FORBIDDEN"), expect.stringContaining("FORBIDDEN")]);
     expect(others).toEqual([first, first]);
     expect(await notesOf("bob/2")).toBeUndefined();
+  });
+
+  it("lets no page send a question or a reply", async () => {
+    const events = { note: z.looseObject({ value: z.unknown(), by: z.string().default("") }) };
+    const kinds = [expose(chat, { allow: () => true, input: ({ id }) => ({ id }), events })];
+    using gateway = actorGateway(app, { authenticate: () => "ann", kinds });
+    const send = (event: object) => outcomeOf(post(gateway as never, "send", sending("ann/asks", event)));
+    const to = "ask:1::chat/ann/asks";
+    expect(await send({ type: "note", value: 1, replyTo: to })).toBe("422 ACTOR_INVALID_EVENT");
+    expect(await send({ type: "xstate.reply", to, answer: 1 })).toBe("403 EVENT_NOT_ALLOWED");
+    expect(await send({ type: "note", value: 2, replyTo: "ann@example.com" })).toBe("200");
+    expect(await notesOf("ann/asks")).toEqual([2]);
   });
 
   it("adds the user to an event, and scopes its key to the user", async () => {
