@@ -25,6 +25,7 @@
  * With `--confined-tasks`, it writes a confined child's backlog to test/compat/frozen-confined-tasks/NAME.
  * With `--links`, it writes linked tasks at a site and at head office to test/compat/frozen-links/NAME.
  * With `--link-changes`, it writes linked tasks that have moved or were replaced to test/compat/frozen-link-changes/NAME.
+ * With `--asks`, it writes open asks, a reply and a refusal to test/compat/frozen-asks/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -33,6 +34,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { stopPostgres } from "./postgres-dumps.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
+import { ASK_FORMATS } from "./stored-asks.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
 import { BUFFER_FORMATS, STEP_BUFFER_FORMATS } from "./stored-buffers.js";
@@ -64,6 +66,7 @@ if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freez
 const FORMATS = {
   actors: ACTOR_FORMATS,
   additions: ADDITION_FORMATS,
+  asks: ASK_FORMATS,
   buffers: BUFFER_FORMATS,
   backlog: BACKLOG_FORMATS,
   checkpoints: CHECKPOINT_FORMATS,

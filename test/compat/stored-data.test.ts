@@ -18,6 +18,7 @@ import {
   type StoredSample,
 } from "./stored-formats.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
+import { ASK_FORMATS } from "./stored-asks.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
 import { BUFFER_FORMATS, STEP_BUFFER_FORMATS } from "./stored-buffers.js";
@@ -46,6 +47,7 @@ import { WITHDRAWAL_FORMATS } from "./stored-withdrawals.js";
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
 const FROZEN_ADDITIONS = fileURLToPath(new URL("frozen-additions", import.meta.url));
+const FROZEN_ASKS = fileURLToPath(new URL("frozen-asks", import.meta.url));
 const FROZEN_BACKLOG = fileURLToPath(new URL("frozen-backlog", import.meta.url));
 const FROZEN_CONFINED_TASKS = fileURLToPath(new URL("frozen-confined-tasks", import.meta.url));
 const FROZEN_CREATE_OPTION = fileURLToPath(new URL("frozen-create-option", import.meta.url));
@@ -163,6 +165,12 @@ describe.for(Object.entries(CREATION_FORMATS))("creations of actors in %s", ([en
 describe.for(Object.entries(CREATE_OPTION_FORMATS))("events with the option create in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_CREATE_OPTION))("are applied from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_CREATE_OPTION, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(ASK_FORMATS))("open asks in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_ASKS))("end from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_ASKS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 

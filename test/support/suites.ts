@@ -102,7 +102,7 @@ export const SAMPLES = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", GENERATED_PATHS: "
 /** Tests that run processes, servers or connections, or replace the process's timers. */
 const WITH_PROCESSES = files([
   "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
-  "test/app/{children-outage,default-log,folder-restart,singleton-processes}.test.ts",
+  "test/app/{children-outage,default-log,folder-restart,killed-asks,singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{gate-summary,pino,required-programs,site}.test.ts",
   "test/private-names/{nats,pg,vitest}.test.ts",
