@@ -9,10 +9,10 @@ import { machineOf } from "../three-kinds.js";
 import { range } from "../cluster/kit.js";
 import { type Args, fail, HOUR_MS, KINDS, pairsOf, receiverOf, Scene } from "./kit.js";
 
-/** Each is counted, so a few show a leak. Set `ASKS=10000` for a longer run. */
-const ASKS = Number(process.env["ASKS"] ?? 200);
+/** Each is counted, so a few show a leak. */
+const ASKS = 200;
 const BATCH = 100;
-const BURST = Number(process.env["BURST"] ?? 50);
+const BURST = 50;
 
 const OUTCOMES = [
   { outcome: "an answer", type: "echo", id: "host", timeoutMs: HOUR_MS },

@@ -73,6 +73,19 @@ describe.each(KINDS)("a question of %s that waits", (from) => {
     expect(heard).toEqual([]);
   });
 
+  it("for a live actor's start is answered if its ask is still open", async () => {
+    const { scene, world, receiver, go, got } = await pair({ from, to: "live" });
+    await go({ type: "double", n: 1 }, HOUR_MS, { id: "later" });
+    await world.run(500);
+    await scene.settle(
+      liveActors(receiver.node)
+        .of(receiver.kind as LiveKind)
+        .start("later"),
+    );
+    await world.run(30_000);
+    expect(got).toEqual([2]);
+  });
+
   async function withAbsentChild(parent: "site" | "region") {
     const scene = new Scene();
     const [heard, got]: [AnyEventObject[], unknown[]] = [[], []];
