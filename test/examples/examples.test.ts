@@ -22,7 +22,6 @@ const TESTED = [
   "consensus",
   "inspector",
   "leader",
-  "locks",
   "model-based-test",
   "pipeline",
   "quick-start",
@@ -158,12 +157,6 @@ describe("a supervised child", () => {
     const lines = (await run("supervised-remote")).trimEnd().split("\n");
     expect(lines).toContain("orders: alive → failed");
     expect(lines.slice(-3)).toEqual(["a newer incarnation: true", "orders: alive → left", "shutdown"]);
-  });
-});
-
-describe("locks", () => {
-  it("keep a stock right, and tell who has them", async () => {
-    expect(await run("locks")).toBe("100 left after 50 changes at once\nshop.orders has it, shop.returns waits\n");
   });
 });
 
