@@ -24,7 +24,10 @@ await test("every pipeline ends and no job runs twice at once, whatever is late,
       const building = Object.values(views).filter((view) => isDeepStrictEqual(view?.value, { working: "building" }));
       assert.ok(building.length <= 1, "two builds at once");
     },
-    eventually: (_node, { views }) => ["passed", "failed"].includes(String(views["pipeline/p1"]?.value)),
+    eventually(_node, { views }) {
+      const hasJobs = Object.entries(views).some(([path, view]) => path.includes(".p1-") && view?.status === "active");
+      return !hasJobs && ["passed", "failed"].includes(String(views["pipeline/p1"]?.value));
+    },
   });
   assert.deepEqual(report.unreached, []);
 });
