@@ -1,6 +1,5 @@
 /** The askers of a part in `asks.ts`, with their receiver unless it is remote; or the remote receiver. */
 import { EventEmitter, once } from "node:events";
-import type { AnyStateMachine } from "xstate";
 import { serveParent } from "../app/remote.js";
 import { load } from "../builds/modules.js";
 import { programInput } from "../harness/child-process.js";
@@ -17,7 +16,8 @@ const { ask, createNode, machineAt, nodeOf, reply, sendToNode } = await load(fol
 const { connectNats } = await load(folder, "fractal-tree/nats");
 const outcomes = new EventEmitter();
 
-const doubler: AnyStateMachine = createMachine({
+const doubler = createMachine({
+  types: {} as { events: { type: "double"; number: number; replyTo: string } },
   on: {
     double: {
       actions:
@@ -35,7 +35,7 @@ const doubler: AnyStateMachine = createMachine({
 });
 
 /** The two events have no timer, so this is the least that a question can cost. */
-const asker: AnyStateMachine = createMachine({
+const asker = createMachine({
   types: {} as { context: { number: number } },
   context: { number: 0 },
   initial: "idle",

@@ -6,12 +6,12 @@ import { runtimeOf } from "../../tree/node/runtime-of.js";
 import { pathBelow, splitTarget } from "../../tree/protocol/path.js";
 import type { Hindrance } from "../../tree/protocol/post.js";
 import { directoryOf } from "../directory/host-directory.js";
-import { declaredKind } from "../kind/declared-kinds.js";
+import { declaredKind, durableKindNames } from "../kind/declared-kinds.js";
 import { replicaMessengerOf } from "../kind/messenger.js";
 import { isLiveKind } from "./live-kind.js";
 import { eventsInFlight } from "./live-outbox.js";
 import { liveSenders } from "./live-senders.js";
-import { hasOwnOutbox, ownOutboxOf } from "./outbox.js";
+import { hasSentTo, ownOutboxOf } from "./outbox.js";
 import { liveSenderNamed, post, postToDurable } from "./post-message.js";
 import { logIfUnknownTo } from "./unknown-messages.js";
 
@@ -40,13 +40,17 @@ export function connectAsks(): void {
   actorCode.routes = ASK_ROUTES;
 }
 
-/** A node that has never sent a message has no order to keep, and may have no permission. */
+/**
+ * A node that has sent nothing to the kind has no order to keep, and may have no permission. A caller may also have made
+ * the kind up, which only the root can tell.
+ */
 function replyFrom(node: Endpoint, message: ActorReply): boolean {
   const replica = replicaMessengerOf(node);
-  if (replica !== undefined) replica.send(message);
-  else if (hasOwnOutbox((coreOf(node)?.proxy as Endpoint | null | undefined) ?? node)) postToDurable(node, message);
-  else return false;
-  return true;
+  const via = replica?.node ?? (coreOf(node)?.proxy as Endpoint | null | undefined) ?? node;
+  const hasWay = hasSentTo(via, message.kind) || (replica !== undefined && durableKindNames.has(message.kind));
+  if (hasWay && replica !== undefined) replica.send(message);
+  else if (hasWay) postToDurable(node, message);
+  return hasWay;
 }
 
 function relay(root: Endpoint, from: string, message: ActorReply): Hindrance | undefined {

@@ -52,7 +52,8 @@ export function replyToFor(askId: string, { path, actor }: Asker): string {
 
 /** Returns null for anything but a `replyTo` that an ask could have made. */
 export function addressOf(replyTo: unknown): ReplyAddress | null {
-  const match = typeof replyTo === "string" ? REPLY_TO.exec(replyTo) : null;
+  if (typeof replyTo !== "string") return null;
+  const match = REPLY_TO.exec(replyTo);
   if (match === null) return null;
   const [, askId = "", path = "", kind, id = ""] = match;
   if (kind === undefined) return isPath(path) ? { askId, path } : null;

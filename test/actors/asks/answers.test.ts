@@ -106,10 +106,12 @@ describe.each(pairsOf(KINDS))("$from asks $to", (kinds) => {
     const wrongPlaces = ["shop", "shop.nobody", ":durable-host/nobody"]
       .slice(0, kinds.to === "durable" ? 3 : 2)
       .map((at) => real.slice(0, 41) + at);
-    for (const forged of [...wrongIds, ...wrongPlaces, "shop.site", 7, null])
+    // A durable receiver's reply is a stored message, which waits for a host of its kind.
+    const wrongKinds = kinds.to === "durable" ? [] : ["ask:1::madeUp/1"];
+    for (const forged of [...wrongIds, ...wrongPlaces, ...wrongKinds, "shop.site", 7, null])
       await tell({ type: "echo", replyTo: forged });
     await tell({ type: "release", answer: "real" });
-    await scene.world.run(30_000);
+    await scene.world.run(40_000);
     expect([got, scene.warnings, await scene.deadLetters()]).toEqual([["real"], [], []]);
   });
 
