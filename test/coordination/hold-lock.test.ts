@@ -1,8 +1,9 @@
 /** `holdLock` with a real root, in virtual time. */
 import { describe, expect, it } from "vitest";
-import { type AnyActorLogic, type AnyEventObject, createActor, createMachine, setup } from "xstate";
+import { type AnyActorLogic, type AnyEventObject, createActor, createMachine, fromPromise, setup } from "xstate";
 import { liveActors } from "../../src/actors/live/live.js";
 import { actorKind, liveKind } from "../../src/app.js";
+import { leaseOfProgram } from "../../src/base/async/leased-signals.js";
 import { createNode, machineAt, memoryLog, type Node, type StartContext } from "../../src/index.js";
 import { holdLock, hosting, locks } from "../../src/services.js";
 import { replayCrash, testApp } from "../../src/testing/index.js";
@@ -151,12 +152,16 @@ describe("a machine whose lease expires", () => {
     await all.until(() => all.lines.length > 0);
     all.world.network.partition(["farm.job"], ["farm"]);
     await all.until(() => all.lines.includes("gone"));
-    return { heard, crashes: all.logged("machine.crashed") };
+    return { heard, crashes: all.logged("machine.crashed"), losses: all.logged("machine.lockLost") };
   }
 
   it("gets lock.lost", async () => {
     const { heard, crashes } = await cutOff(true);
     expect([heard[1], crashes]).toEqual([{ type: "lock.lost", name: NAME }, []]);
+  });
+
+  it("logs the loss", async () => {
+    expect((await cutOff(true)).losses).toMatchObject([{ path: "farm.job", name: NAME }]);
   });
 
   it("crashes if it stays in the state", async () => {
@@ -220,4 +225,34 @@ it("lets replayCrash repeat a crash at lock.held without a root, and pass after 
   await expect(replayCrash(machineWith(jam), report, { runActions: true })).rejects.toThrow("jammed");
   const fixed = machineWith(() => {});
   await expect(replayCrash(fixed, report, { runActions: true })).resolves.toBeDefined();
+});
+
+describe("while a machine holds its lock", () => {
+  it("a promise starts after the one that was aborted before it, and not at all if it is aborted meanwhile", async () => {
+    const { addRoot, work, lines, until, world } = farm();
+    const states = {
+      locking: { on: { "lock.held": "running" } },
+      running: { invoke: { src: work }, on: { again: { target: "running", reenter: true } } },
+    };
+    const root = addRoot({
+      machine: createMachine({ invoke: { src: holdLock, input: NAME }, initial: "locking", states }),
+    });
+    await until(() => lines.length === 1);
+    for (const _ of [1, 2]) void machineAt(root, "farm").send({ type: "again" });
+    await world.run(10_000);
+    expect(lines).toEqual(["started", "gone", "started"]);
+  });
+
+  it("a program is tied to the lease, whatever its signal", async () => {
+    const { addRoot, until } = farm();
+    const leftMs: (number | undefined)[] = [];
+    const work = fromPromise(async ({ signal }) => {
+      await Promise.resolve();
+      leftMs.push(leaseOfProgram(AbortSignal.any([signal]))?.(), leaseOfProgram(undefined)?.());
+    });
+    addRoot({ machine: jobOf(work) });
+    await until(() => leftMs.length === 2);
+    expect(leftMs.map((ms) => Number.isFinite(ms))).toEqual([true, true]);
+    expect(leaseOfProgram(undefined)).toBeUndefined();
+  });
 });

@@ -220,7 +220,7 @@ function notFound(kind: string, id: string): ActorError {
     code: "ACTOR_NOT_FOUND",
     kind,
     id,
-    reason: "it does not exist; check the id, create the actor first, or give send the option create",
+    reason: "it does not exist; check the id, create the actor first, or pass the option create",
   });
 }
 

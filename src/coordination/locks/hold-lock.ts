@@ -9,7 +9,7 @@ import { type AnyActorRef, type CallbackActorLogic, type EventObject, fromCallba
 import { whenAborted } from "../../base/async/abort.js";
 import { leaseReaderOf } from "../../base/async/leased-signals.js";
 import { WrongStateError } from "../../base/errors.js";
-import { codeOf } from "../../base/mishaps.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
 import { abortedWorkEnded } from "../../tree/node/core/aborted-work.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { ownerOfSystem } from "../../tree/node/machine/aborted-promises.js";
@@ -18,7 +18,7 @@ import { runtimeOf } from "../../tree/node/runtime-of.js";
 import { FAIL } from "../../tree/statechart/guarded-invocation.js";
 import { surroundingsOf } from "../../tree/statechart/host.js";
 import { requireHost, stayingInTree } from "../../tree/statechart/logic.js";
-import { addMachineLease } from "../../tree/statechart/machine-leases.js";
+import { locksOfMachine, type MachineLock } from "../../tree/statechart/machine-leases.js";
 import { text } from "../client/request-checks.js";
 import { locks } from "./locks.js";
 import { lockStandIns, markAsHoldLock, NOT_IN_DURABLE_ACTORS, type StateLock } from "./state-lock.js";
@@ -58,6 +58,7 @@ class LockHold {
   readonly #send: (event: LockEvent) => void;
   readonly #node: Endpoint;
   readonly #core: NodeCore;
+  readonly #machineLocks: Set<MachineLock>;
   /** Aborts when the machine leaves the state. */
   readonly #left = new AbortController();
 
@@ -69,6 +70,7 @@ class LockHold {
     this.#send = send;
     this.#node = requireHost(self.system) as Endpoint;
     this.#core = runtimeOf(this.#node).core;
+    this.#machineLocks = locksOfMachine(self.system);
   }
 
   /** Never rejects. */
@@ -80,7 +82,7 @@ class LockHold {
       return this.#fail(error);
     }
     if (!this.#left.signal.aborted) await this.#holdUntilLeft(lock);
-    await abortedWorkEnded(this.#core, ownerOfSystem(this.#self.system)); // HOL1
+    await this.#abortedWorkEnded(); // HOL1
     await lock.release().catch((error: unknown) => {
       if (!this.#isNodeEnding) this.#core.complain(`releasing the lock ${this.#name}`, error);
     });
@@ -88,6 +90,10 @@ class LockHold {
 
   leave(): void {
     this.#left.abort();
+  }
+
+  #abortedWorkEnded(): Promise<void> | null {
+    return abortedWorkEnded(this.#core, ownerOfSystem(this.#self.system));
   }
 
   get #isNodeEnding(): boolean {
@@ -110,13 +116,13 @@ class LockHold {
 
   /** Resolves after the step that leaves the state, so that all of the state's promises have been aborted. */
   #holdUntilLeft({ signal, token }: StateLock): Promise<void> {
-    const lease = leaseReaderOf(signal);
-    const removeLease = lease && addMachineLease(this.#self.system, lease);
+    const held = { lease: leaseReaderOf(signal), abortedWorkEnded: this.#abortedWorkEnded.bind(this) };
+    this.#machineLocks.add(held);
     if (!signal.aborted) this.#send({ type: "lock.held", name: this.#name, token });
     const forgetLoss = whenAborted(signal, () => this.#lost(signal.reason));
     return new Promise((resolve) => {
       whenAborted(this.#left.signal, () => {
-        removeLease?.();
+        this.#machineLocks.delete(held);
         forgetLoss();
         resolve();
       });
@@ -126,6 +132,9 @@ class LockHold {
   /** The machine may be in the middle of a step, and then takes the event after that. */
   #lost(reason: unknown): void {
     if (this.#left.signal.aborted) return;
+    const { log, path } = this.#core;
+    const message = `the machine has lost the lock ${this.#name}, and its programs are killed: ${textOf(reason)}`;
+    if (!this.#isNodeEnding) log.warn({ event: "machine.lockLost", path, name: this.#name }, message);
     this.#send({ type: "lock.lost", name: this.#name });
     queueMicrotask(() => this.#fail(reason)); // HOL2
   }

@@ -18,6 +18,7 @@ export const REPLY_TO_PREFIX = "ask:";
 const REPLY_TO = /^ask:([\w-]{1,36}):([\w.-]*)(?::([A-Za-z][\w-]{0,31})\/([^\0]+))?$/;
 const ACTOR_ID_BYTES_MAX = 1_024;
 const WHY_LENGTH_MAX = 500;
+const TYPE_LENGTH_MAX = 100;
 
 export type RefusalCode = "ASK_IGNORED" | "ASK_FAILED";
 
@@ -98,7 +99,14 @@ export function errorIn({ refusal }: Reply, target: string): MachineError | null
   return new MachineError(code === "ASK_IGNORED" ? code : "ASK_FAILED", target, shortened(textOf(why), WHY_LENGTH_MAX));
 }
 
-export function askTimedOut(target: string, timeoutMs: number, options?: ErrorOptions): MachineError {
-  const problem = `it has not replied within ${timeoutMs} ms, and may have taken the event`;
+export function askTimedOut(
+  target: string,
+  question: unknown,
+  timeoutMs: number,
+  options?: ErrorOptions,
+): MachineError {
+  const type = shortened(textOf(propertyOf(question, "type")), TYPE_LENGTH_MAX);
+  const advice = "check that it runs, and that it takes the action reply with that event's replyTo";
+  const problem = `it has not replied to ${type} within ${timeoutMs} ms, and may have taken the event; ${advice}`;
   return new MachineError("ASK_TIMED_OUT", target, problem, options);
 }

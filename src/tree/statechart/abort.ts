@@ -5,7 +5,7 @@ import { tieToLease } from "../../base/async/leased-signals.js";
 import { guardSignal } from "../../base/guarded-signal.js";
 import { reportListenerError } from "./guarded-listeners.js";
 import { haveSameOutline } from "./logic-outline.js";
-import { openMachineLeases } from "./machine-leases.js";
+import { openMachineLeases, runPromise } from "./machine-leases.js";
 
 /** `STATE_EXITED`: the invocation is no longer wanted. `ACTOR_MOVED`: it will start again, later or elsewhere. */
 export type AbortCode = "STATE_EXITED" | "ACTOR_MOVED";
@@ -80,7 +80,8 @@ function wrap(logic: AnyActorLogic): AnyActorLogic {
         Object.defineProperty(this, "signal", { value, writable: true });
       },
     };
-    run.result = Promise.resolve(create(own));
+    const isAborted = (): boolean => run.controller?.signal.aborted === true;
+    run.result = runPromise(args.system, () => create(own), isAborted);
     return run.result;
   });
   return Object.setPrototypeOf({ start }, logic) as AnyActorLogic;

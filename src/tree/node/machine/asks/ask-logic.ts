@@ -94,7 +94,7 @@ function endAt(event: AnyEventObject, to: AskTarget, { askId, input }: AskSnapsh
   if (event.type === STOP.type) return { status: "stopped" };
   const receiver = (): string => receiverOf(to, input as AskInput);
   if (event.type === timeoutTypeOf(self))
-    return { status: "error", error: askTimedOut(receiver(), event["timeoutMs"] as number) };
+    return { status: "error", error: askTimedOut(receiver(), input?.event, event["timeoutMs"] as number) };
   if (!isReply(event) || !event.to.startsWith(replyToFor(askId, { path: "" }))) return null;
   const error = event.refusal === undefined ? null : errorIn(event, receiver());
   return error === null ? { status: "done", output: event.answer } : { status: "error", error };

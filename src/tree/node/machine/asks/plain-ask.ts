@@ -24,7 +24,7 @@ export async function askFrom(core: NodeCore, ask: PlainAsk, send: SendQuestion)
   const { receiver, signal } = ask;
   const timeoutMs = delay("timeoutMs", ask.timeoutMs ?? core.options.commandTimeoutMs);
   const untilMs = core.now() + timeoutMs;
-  const timedOut = (): Error => askTimedOut(receiver, timeoutMs);
+  const timedOut = (): Error => askTimedOut(receiver, ask.event, timeoutMs);
   using deadline = new Deadline({ clock: core.options.clock, timeoutMs, signal, timedOut });
   if (deadline.isOver) deadline.signal.throwIfAborted();
   const askId = newAskId(core);
@@ -35,7 +35,7 @@ export async function askFrom(core: NodeCore, ask: PlainAsk, send: SendQuestion)
     if (isOnlyOfView(cause)) return;
     if (cause instanceof InvalidOptionError) return deadline.end(cause);
     const isLate = core.now() >= untilMs;
-    deadline.end(isLate ? askTimedOut(receiver, timeoutMs, { cause }) : undelivered(receiver, cause));
+    deadline.end(isLate ? askTimedOut(receiver, ask.event, timeoutMs, { cause }) : undelivered(receiver, cause));
   };
   try {
     send({ ...(ask.event as object), replyTo: replyToFor(askId, core) }, deadline.signal).catch(fail);

@@ -23,10 +23,12 @@ const KIND_NAME = /^[A-Za-z][\w-]{0,31}$/;
 
 /** @throws InvalidOptionError */
 export function checkAskInput(to: AskTarget, type: string | undefined, input: AskInput): void {
+  if (eventProblem(input) === null)
+    throw new InvalidOptionError("input", undefined, "{ event }", "got the event itself");
   known("input", record("input", input), ["id", "event", "timeoutMs", "create"]);
   const { id, event, timeoutMs, create } = input;
   const problem = eventProblem(event);
-  if (problem !== null) throw new InvalidOptionError("input.event", undefined, "an event", problem);
+  if (problem !== null) throw new InvalidOptionError("input.event", undefined, "an event", `but ${problem}`);
   if (type !== undefined && event.type !== type)
     throw new InvalidOptionError("input.event.type", event.type, `"${type}"`);
   if (timeoutMs !== undefined) delay("input.timeoutMs", timeoutMs);
