@@ -7,6 +7,7 @@ import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/events/
 import { machineHostOf } from "../../tree/node/machine/host.js";
 import type { MachineTemplate } from "../../tree/node/machine/options.js";
 import { lastToken, parentPath, pathBelow, rootOf } from "../../tree/protocol/path.js";
+import { REPLY } from "../../tree/protocol/reply.js";
 import { judgeUnknownEvent } from "../../tree/statechart/misspelt-events.js";
 import type { RunMachines } from "./run-machines.js";
 import { nameOf } from "./tested-machine.js";
@@ -29,7 +30,7 @@ export function sendingsOf(machines: RunMachines, actors: ReadonlySet<string>): 
   return machines.active.flatMap(({ path: from, node, machine: { record } }) =>
     record.sent.flatMap(({ to, event }) => {
       const type = propertyOf(event, "type");
-      if (typeof type !== "string") return [];
+      if (typeof type !== "string" || type === REPLY) return [];
       if (actors.has(to)) return { from, type, to };
       return record.targets.includes(to) ? { from, type, to: fullPathOf(node.path, to) } : [];
     }),
