@@ -34,13 +34,22 @@ interface Tested {
 const byText = (one: string, other: string) => one.localeCompare(other);
 const typesOf = (events: readonly { type: string }[]) => events.map(({ type }) => type).join();
 
+/** The model uses an ask's id again. */
+function withoutAskIds(views: object): object {
+  const plain = (view: { context: { kept?: string } }) =>
+    view.context.kept === undefined
+      ? view
+      : { ...view, context: { ...view.context, kept: view.context.kept.replace(/\d+/, "") } };
+  return Object.fromEntries(Object.entries(views).map(([path, view]) => [path, plain(view)]));
+}
+
 function pictureOfModel(state: ModelState, moves: readonly Move[]) {
   const calls = state.calls.map(({ from, to, events, behind, isLate }) => {
     const queued = [...events, ...behind].map(({ event }) => event);
     return `${from} → ${to}: ${events.length} of ${typesOf(queued)}${isLate ? " late" : ""}`;
   });
   const steps = moves.map(({ id }) => id());
-  return { views: viewsOf(state), calls: calls.toSorted(byText), steps: steps.toSorted(byText) };
+  return { views: withoutAskIds(viewsOf(state)), calls: calls.toSorted(byText), steps: steps.toSorted(byText) };
 }
 
 function pictureOfNodes({ machines, races, steps }: MachineRun, isCompared: (id: string) => boolean) {
@@ -49,7 +58,7 @@ function pictureOfNodes({ machines, races, steps }: MachineRun, isCompared: (id:
       `${from.path} → ${call.to}: ${call.events.length} of ${typesOf(call.queued())}${isLate ? " late" : ""}`,
   );
   const ids = steps.map(({ id, looseId = id }) => looseId).filter(isCompared);
-  return { views: machines.views, calls: calls.toSorted(byText), steps: ids.toSorted(byText) };
+  return { views: withoutAskIds(machines.views), calls: calls.toSorted(byText), steps: ids.toSorted(byText) };
 }
 
 /** Null at a gap that the model knows of. */
@@ -106,6 +115,7 @@ async function walkTogether(seed: number, { create, options }: Tested = randomTr
   const failure = await explorer.probe(async (run) => {
     let { state } = model.take(model.origin, model.movesFrom(model.origin)[0] as Move);
     await startWithRaces(run);
+    state = withOrderOf(run, state);
     let deviations = 0;
     let hasCrashed = false;
     for (let count = 0; count < STEPS && state.calls.every(({ events }) => events.length <= BATCH_MAX); count++) {
@@ -142,6 +152,12 @@ async function walkAll(): Promise<number> {
 
 it("has the views, waiting events and possible steps of real nodes", async () => {
   expect(await walkAll()).toBeGreaterThan(8 * SEEDS.length);
+});
+
+it("has the questions, replies and timeouts of real nodes", async () => {
+  let stepCount = 0;
+  for (const seed of SEEDS) stepCount += await walkTogether(seed, randomTree(seed, { hasAsks: true }));
+  expect(stepCount).toBeGreaterThan(8 * SEEDS.length);
 });
 
 it("orders timers as real nodes do after a start of several steps", async () => {

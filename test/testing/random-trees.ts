@@ -13,7 +13,7 @@ import {
 } from "xstate";
 import { z } from "zod";
 import { actorKind, liveKind, sendToActor } from "../../src/app.js";
-import { createNode, nodeChildren, sendToNode } from "../../src/index.js";
+import { ask, createNode, nodeChildren, reply, sendToNode } from "../../src/index.js";
 import type { Here } from "../../src/testing/index.js";
 import { seededRandom } from "../../src/testing/world/prng.js";
 
@@ -23,6 +23,8 @@ const STATES = ["s0", "s1", "s2"];
 interface Role {
   /** Each makes an action that sends the event. */
   readonly sends: readonly ((event: AnyEventObject) => unknown)[];
+  /** The target and the input of each ask that it may invoke. */
+  readonly asks: readonly (readonly [string, object?])[];
   readonly delayMs: number;
   readonly mayFinish?: boolean;
   readonly hasChildren?: boolean;
@@ -43,19 +45,53 @@ const inwardActions = (delayMs: number): readonly (readonly unknown[])[] => [
   [cancel("late")],
 ];
 
-export function randomTree(seed: number) {
+/** Notes how an ask has ended. */
+const rememberResult = assign(({ context, event }: { context: { seen: string[] }; event: AnyEventObject }) => ({
+  seen: [...context.seen, String(event["output"] ?? event["error"].code)].slice(-3),
+}));
+
+const answer = reply(({ event }: { event: AnyEventObject }) => event["replyTo"], "now");
+const keep = assign({ kept: ({ event }: { event: AnyEventObject }) => event["replyTo"] });
+const answerKept = reply(({ context }: { context: { kept?: string } }) => context.kept, "later");
+
+export function randomTree(seed: number, { hasAsks = false } = {}) {
   const random = seededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)] as Item;
   const toNode = (target: string) => (event: AnyEventObject) => sendToNode(target, event);
   const toParent = (event: AnyEventObject) => sendParent(event);
 
-  function machineOf({ sends, delayMs, mayFinish = false, hasChildren = false }: Role): AnyStateMachine {
-    const transition = () => {
+  function machineOf({ sends, asks, delayMs, mayFinish = false, hasChildren = false }: Role): AnyStateMachine {
+    const transition = (...first: unknown[]) => {
       const actions = Array.from({ length: pick([0, 1, 1, 2]) }, () => pick(sends)({ type: pick(TYPES) }));
       const target = mayFinish && random() < 0.1 ? "end" : pick(STATES);
       if (random() < 0.3) actions.push(...pick(inwardActions(delayMs)));
-      return { target, actions: [remember, enqueueActions(({ enqueue }) => actions.forEach(enqueue as never))] };
+      if (hasAsks && random() < 0.2) actions.push(answerKept);
+      return {
+        target,
+        actions: [
+          ...(first.length > 0 ? first : [remember]),
+          enqueueActions(({ enqueue }) => actions.forEach(enqueue as never)),
+        ],
+      };
     };
+    const asking = () => {
+      const [target, input] = pick(asks);
+      const question = { ...input, event: { type: "q" }, timeoutMs: pick([delayMs + 211, 613]) };
+      return {
+        src: ask(target),
+        input: question,
+        onDone: transition(rememberResult),
+        onError: transition(rememberResult),
+      };
+    };
+    const passOn = (send = pick(sends)) => enqueueActions(({ enqueue, event }) => enqueue(send(event) as never));
+    const onQuestion = () =>
+      random() < 0.2 ? {} : { q: transition(remember, pick([answer, answer, keep, passOn()])) };
+    const withAsks = (plain: { on: object }) => ({
+      ...plain,
+      on: { ...plain.on, ...onQuestion() },
+      ...(random() < 0.6 && { invoke: asking() }),
+    });
     const state = () => ({
       on: Object.fromEntries(TYPES.map((type) => [type, transition()])),
       ...(random() < 0.4 && { after: { [delayMs]: transition() } }),
@@ -66,23 +102,43 @@ export function randomTree(seed: number) {
       ...(hasChildren && { invoke: { src: "nodeChildren" } }),
       on: { "node.child": { actions: remember }, "own.*": { actions: remember } },
       initial: "s0",
-      states: { ...Object.fromEntries(STATES.map((name) => [name, state()])), end: { type: "final" } },
+      states: {
+        ...Object.fromEntries(STATES.map((name) => [name, hasAsks ? withAsks(state()) : state()])),
+        end: { type: "final" },
+      },
     } as never) as never;
   }
 
   const toCard = (event: AnyEventObject) => sendToActor("card", "1", event, { create: {} });
   const toLink = (event: AnyEventObject) => sendToActor("link", "1", event);
   const toActors = seed % 2 === 0 ? [toCard, toLink] : [];
-  const card = actorKind("card", machineOf({ sends: [toNode("top"), toLink], delayMs: 7_013 }));
-  const link = liveKind("link", machineOf({ sends: [toNode("top.x"), toCard], delayMs: 5_021, mayFinish: true }));
-  const leaf = machineOf({ sends: [toParent, toNode("top")], delayMs: 1_511 });
-  const x = machineOf({ sends: [toParent, toNode("top.y"), toNode("leaf"), ...toActors], delayMs: 2_039 });
-  const y = machineOf({ sends: [toNode(".."), toNode("top.x")], delayMs: 3_067, mayFinish: true });
-  const listed = machineOf({ sends: [toParent], delayMs: 60_000 });
+  const ofActors =
+    toActors.length === 0
+      ? []
+      : ([
+          ["card", { id: "1", create: {} }],
+          ["link", { id: "1" }],
+        ] as const);
+  const card = actorKind(
+    "card",
+    machineOf({ sends: [toNode("top"), toLink], asks: [["top"], ...ofActors], delayMs: 7_013 }),
+  );
+  const link = liveKind(
+    "link",
+    machineOf({ sends: [toNode("top.x"), toCard], asks: [["top.x"], ...ofActors], delayMs: 5_021, mayFinish: true }),
+  );
+  const leaf = machineOf({ sends: [toParent, toNode("top")], asks: [[".."]], delayMs: 1_511 });
+  const x = machineOf({
+    sends: [toParent, toNode("top.y"), toNode("leaf"), ...toActors],
+    asks: [["top.y"], ["leaf"], ...ofActors],
+    delayMs: 2_039,
+  });
+  const y = machineOf({ sends: [toNode(".."), toNode("top.x")], asks: [["top.x"]], delayMs: 3_067, mayFinish: true });
+  const listed = machineOf({ sends: [toParent], asks: [[".."]], delayMs: 60_000 });
   const sends = [toNode("x"), toNode("y"), toNode("s1"), toNode("outsider"), ...toActors];
-  const top = machineOf({ sends, delayMs: 4_093, hasChildren: true });
+  const top = machineOf({ sends, asks: [["x"], ["y"], ["outsider"], ...ofActors], delayMs: 4_093, hasChildren: true });
   const reported = ({ value }: { value: unknown }) => value;
-  const events = z.object({ type: z.enum(["a", "b"]) });
+  const events = z.object({ type: z.enum(seed % 3 === 0 ? ["a", "b"] : ["a", "b", "q"]) });
   const options = {
     path: "top",
     machine: top,

@@ -5,10 +5,12 @@
 import type { AnyActor, AnyEventObject } from "xstate";
 import { propertyOf } from "../../../base/mishaps.js";
 import { nodeChildren } from "../../../tree/node/machine/node-children.js";
+import { isAskLogic } from "../../../tree/statechart/ask-snapshot.js";
 import { STAYS_IN_TREE } from "../../../tree/statechart/logic.js";
 import { hasType } from "../../../tree/statechart/untyped-events.js";
 import type { MachineTestSettings } from "../options.js";
 import { nameOf } from "../tested-machine.js";
+import type { Asks } from "./asks.js";
 import type { Draft, Invocation } from "./state.js";
 
 export interface InnerActorsPort {
@@ -23,10 +25,12 @@ export class InnerActors {
   readonly #port: InnerActorsPort;
   readonly #draft: Draft;
   readonly #path: string;
+  readonly #asks: Asks;
   readonly #adopted = new WeakSet<object>();
 
-  constructor(port: InnerActorsPort, path: string) {
+  constructor(port: InnerActorsPort, path: string, asks: Asks) {
     this.#port = port;
+    this.#asks = asks;
     this.#draft = port.draft;
     this.#path = path;
   }
@@ -43,6 +47,7 @@ export class InnerActors {
     this.#replaceMethods(actor, name);
     if ("root" in logic || logic.start === undefined) draft.giveUp(`${path} has the inner actor ${name}`);
     if (propertyOf(actor.options, "syncSnapshot") === true) draft.giveUp(`${path} follows the snapshots of ${name}`);
+    if (!hasStandIn && isAskLogic(logic)) return this.#asks.adopt(actor);
     if (!hasStandIn && logic !== nodeChildren) {
       const reallyRuns = path === root || STAYS_IN_TREE in logic;
       if (reallyRuns) draft.giveUp(`${path}: ${name} has no stand-in`);
@@ -78,6 +83,8 @@ export class InnerActors {
   stop(actor: AnyActor | undefined): void {
     if (actor === undefined) return;
     if (!this.#adopted.has(actor)) this.#draft.giveUp(`${this.#path} stops an actor that is not its own`);
+    const ask = this.#asks.of(actor);
+    if (ask !== undefined) this.#asks.remove(ask);
     const { invocations, registered } = this.#draft.at(this.#path);
     this.#draft.change(this.#path, {
       invocations: invocations.filter((each) => each.actor !== actor),

@@ -35,7 +35,7 @@ export class Model {
   /** The run has not started, and never does. It lends its node's options. `realStart` is that of another run. */
   constructor(run: MachineRun, settings: MachineTestSettings, realStart?: RealStart) {
     const { node, core, clock } = run.tree;
-    const tree = new ModelTree(node.path, settings);
+    const tree = new ModelTree(node.path, settings, core.options.commandTimeoutMs);
     this.origin = { members: {}, calls: [], timers: [], nowMs: clock.wallNow(), downSinceMs: null };
     this.node = nodeAt(tree.draft, node.path);
     this.#tree = tree;

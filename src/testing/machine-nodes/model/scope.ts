@@ -5,21 +5,21 @@
  * Each member does what XState's does in a node, which `test/testing/model-lockstep.test.ts` checks. Any other member
  * is a gap. Some are private names of XState, so the model's tests also run on the oldest version.
  */
-import { type AnyActor, type AnyActorScope, type AnyEventObject, toObserver } from "xstate";
+import { type AnyActor, type AnyActorScope, type AnyEventObject, type InspectionEvent, toObserver } from "xstate";
 import { propertyOf } from "../../../base/mishaps.js";
 import type { Node } from "../../../tree/node/node.js";
 import { parentPath } from "../../../tree/protocol/path.js";
+import { hasEffect } from "../../../tree/statechart/has-effect.js";
 import { STOP_CHILD } from "../../../tree/statechart/held-step.js";
-import { surround } from "../../../tree/statechart/host.js";
+import { notePassedOn, surround } from "../../../tree/statechart/host.js";
 import { lendParent } from "../../../tree/statechart/lent-parent.js";
 import { isPort, portOf } from "../../../tree/statechart/port.js";
-import type { Calls } from "./calls.js";
+import { Asks, type AsksPort } from "./asks.js";
 import { InnerActors, type InnerActorsPort } from "./inner-actors.js";
-import { childrenOf, type Draft, type Member } from "./state.js";
+import { childrenOf, type Draft, type Member, type OpenAsk } from "./state.js";
 import { Timers } from "./timers.js";
 
-export interface ScopePort extends InnerActorsPort {
-  readonly calls: Calls;
+export interface ScopePort extends InnerActorsPort, AsksPort {
   send(path: string, event: AnyEventObject): void;
 }
 
@@ -28,7 +28,10 @@ type Action = Parameters<AnyActorScope["actionExecutor"]>[0];
 export class Scope {
   readonly forXState: AnyActorScope;
   readonly timers: Timers;
+  readonly asks: Asks;
   readonly innerActors: InnerActors;
+  /** Whether a transition has taken the present event. Null until the first microstep, as in `RootStep`. */
+  isHandled: boolean | null = null;
   /** What XState has put off until the end of the transition. A job may add further ones. */
   readonly deferred: (() => void)[] = [];
   readonly #port: ScopePort;
@@ -39,7 +42,8 @@ export class Scope {
     this.#port = port;
     this.#path = path;
     this.timers = new Timers(port.draft, port.root, path);
-    this.innerActors = new InnerActors(port, path);
+    this.asks = new Asks(port, path, this.timers, this.deferred);
+    this.innerActors = new InnerActors(port, path, this.asks);
     const system = this.#createSystem();
     this.#self = this.#createSelf(system);
     const defer = (job: () => void): void => void this.deferred.push(job);
@@ -59,9 +63,22 @@ export class Scope {
 
   /** Sends an event to another node, to the machine itself, or to one of its stand-ins. */
   relay(target: object, event: AnyEventObject): void {
+    if (isPort(target)) this.#port.calls.noteIfReply(this.#path, event);
     if (target === this.#self) this.#port.send(this.#path, event);
     else if (isPort(target)) (target as { _send(event: AnyEventObject): void })["_send"](event);
     else this.innerActors.give(target, event);
+  }
+
+  /** `event` is the ask's reply or its timeout. */
+  endAsk(ask: OpenAsk, event: AnyEventObject): void {
+    this.innerActors.stop(ask.actor);
+    this.#port.send(this.#path, this.asks.resultOf(ask, event));
+  }
+
+  #inspect(event: InspectionEvent): void {
+    if (event.type === "@xstate.actor") return this.innerActors.adopt(event.actorRef as AnyActor);
+    this.#port.draft.countWork();
+    if (event.type === "@xstate.microstep") this.isHandled ??= event["_transitions"].some(hasEffect);
   }
 
   #execute({ type, exec, info, params }: Action): void {
@@ -82,8 +99,7 @@ export class Scope {
       _bookId: () => draft.newSessionId(),
       _set: (systemId: string, actor: AnyActor) => this.innerActors.register(systemId, actor),
       _relay: (_source: unknown, target: object, event: AnyEventObject) => this.relay(target, event),
-      _sendInspectionEvent: ({ type, actorRef }: { type: string; actorRef: AnyActor }) =>
-        type === "@xstate.actor" ? this.innerActors.adopt(actorRef) : draft.countWork(),
+      _sendInspectionEvent: (event: InspectionEvent) => this.#inspect(event),
       scheduler: this.#withGaps("system.scheduler", {
         schedule: (_source: unknown, target: object, event: AnyEventObject, delayMs: number, id?: string) =>
           this.timers.set({ id, target, event, delayMs }),
@@ -92,10 +108,14 @@ export class Scope {
     });
     const { machine, actor } = this.#member.plan;
     const parent = actor === undefined ? parentPath(path) : null;
-    const toParent = (event: AnyEventObject): void => calls.postToNode(path, null, event);
+    const toParent = (event: AnyEventObject): void => {
+      notePassedOn(system, event);
+      calls.postToNode(path, null, event);
+    };
     if (parent !== null) lendParent(system, machine, portOf(parent, toParent));
     surround(system, {
       node: nodeAt(draft, actor === undefined ? path : root),
+      owed: { delete: (replyTo) => void this.asks.settle(replyTo) },
       machineHost: {
         probe: { sentToActor: (to, event, create) => calls.postToActor(path, to, event, create) },
         post: (to, event) => calls.postToNode(path, to, event),

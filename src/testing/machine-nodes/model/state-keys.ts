@@ -26,10 +26,10 @@ export class StateKeys {
     return { key, textLength: this.#textLength };
   }
 
-  #keyOfMember(path: string, { snapshot, invocations, isUnlisted }: Member): string {
+  #keyOfMember(path: string, { snapshot, invocations, isUnlisted, owed }: Member): string {
     const inputs = (): unknown => invocations.map(({ name, actor }) => [name, actor.options.input]);
     const state = snapshot === null ? path : this.#numberOf(snapshot, () => [path, ...partsOf(snapshot), inputs()]);
-    return `${state}${isUnlisted === true ? "-" : ":"}${invocations.length}`;
+    return `${state}${isUnlisted === true ? "-" : ":"}${invocations.length}${owed.join()}`;
   }
 
   #numberOf(part: object, value: () => unknown): number {

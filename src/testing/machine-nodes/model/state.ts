@@ -31,6 +31,11 @@ export interface Invocation {
   readonly received: readonly AnyEventObject[];
 }
 
+export interface OpenAsk {
+  readonly actor: AnyActor;
+  readonly askId: string;
+}
+
 /** One machine. */
 export interface Member {
   readonly plan: Plan;
@@ -40,6 +45,9 @@ export interface Member {
   /** Null from a crash until the restart. */
   readonly snapshot: AnyMachineSnapshot | null;
   readonly invocations: readonly Invocation[];
+  readonly asks: readonly OpenAsk[];
+  /** The `replyTo` of each question that it has taken, and has neither answered nor passed on. */
+  readonly owed: readonly string[];
   /** Its running inner actors that have a `systemId`. */
   readonly registered: readonly AnyActor[];
   /** What its actions have subscribed to its end. */
@@ -102,7 +110,12 @@ export function isRunning({ members }: ModelState, path: string): boolean {
 
 /** Whether calls to the path wait for a restart. */
 export function isDown(state: ModelState, path: string): boolean {
-  return state.downSinceMs !== null && path in state.members && !isRunning(state, path);
+  if (state.downSinceMs === null) return false;
+  if (path in state.members) return !isRunning(state, path);
+  // A crash has removed the descendants.
+  return Object.entries(state.members).some(
+    ([above, { snapshot }]) => snapshot === null && path.startsWith(`${above}.`),
+  );
 }
 
 export function childrenOf({ members }: ModelState, path: string): readonly string[] {

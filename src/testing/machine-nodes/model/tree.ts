@@ -12,12 +12,15 @@ import { applySchema } from "../../../actors/shard/checks.js";
 import type { NodeChildEvent } from "../../../tree/node/machine/child-news.js";
 import { isUnknownEvent } from "../../../tree/node/machine/events/unknown-events.js";
 import { lastToken, parentPath, pathBelow } from "../../../tree/protocol/path.js";
+import { addressOf, isReply, refusalTo, type Reply, replyToOf } from "../../../tree/protocol/reply.js";
 import { FINISHED_CHILDREN_KEPT } from "../../../tree/statechart/finished-children.js";
 import { initialSnapshotOf } from "../../../tree/statechart/initial-context.js";
 import { judgeUnknownEvent } from "../../../tree/statechart/misspelt-events.js";
 import { hasType, untypedError } from "../../../tree/statechart/untyped-events.js";
 import { copyOf } from "../../actors/canonical.js";
 import type { MachineTestSettings } from "../options.js";
+import { AskIds } from "./ask-ids.js";
+import { askerOf } from "./asks.js";
 import { Calls } from "./calls.js";
 import { Scope, type ScopePort } from "./scope.js";
 import {
@@ -39,6 +42,8 @@ import { restoreParts, saveContext, type SavedOutside, textOfValue } from "./val
 /** The model gives up at an asynchronous schema, so nothing waits this long. */
 const VALIDATION_MS = 1_000;
 
+const NO_WORK = { invocations: [], asks: [], owed: [], registered: [] } as const;
+
 type Kind = MachineTestSettings["actors"][number]["kind"];
 
 export class ModelTree implements ScopePort {
@@ -46,6 +51,7 @@ export class ModelTree implements ScopePort {
   readonly settings: MachineTestSettings;
   readonly draft = new Draft();
   readonly calls: Calls;
+  readonly commandTimeoutMs: number;
   /** The outside state before this step. A context may refer to it. */
   outside: SavedOutside | null = null;
   /** How many different misspelt events have arrived, on all paths. */
@@ -55,8 +61,10 @@ export class ModelTree implements ScopePort {
   readonly #scopes = new Map<string, Scope>();
   /** The events that wait for each machine that is in a transition. */
   readonly #mailboxes = new Map<string, AnyEventObject[]>();
+  #askIds = new AskIds(this.draft.state, "");
 
-  constructor(root: string, settings: MachineTestSettings) {
+  constructor(root: string, settings: MachineTestSettings, commandTimeoutMs: number) {
+    this.commandTimeoutMs = commandTimeoutMs;
     this.root = root;
     this.settings = settings;
     this.calls = new Calls(this.draft, root, settings);
@@ -67,6 +75,7 @@ export class ModelTree implements ScopePort {
     const { draft } = this;
     draft.begin(from);
     this.calls.beginStep();
+    this.#askIds = new AskIds(from, this.outside?.text ?? "");
     this.#mailboxes.clear();
     take();
     for (let job = draft.takeJob(); job !== undefined; job = draft.takeJob()) {
@@ -77,8 +86,14 @@ export class ModelTree implements ScopePort {
     return draft.state;
   }
 
+  newAskId(): string {
+    return this.#askIds.next();
+  }
+
   /** The listed actors exist before the node does. */
   startAll(plan: Plan): void {
+    // Their first events must find the node's declared children.
+    this.draft.put(this.root, { plan, input: plan.input, sessionId: "", snapshot: null, ...NO_WORK, observers: [] });
     for (const { kind, id, input } of this.settings.actors) {
       if (id !== undefined) this.#startActor(kind, `${kind.name}/${id}`, input);
     }
@@ -110,7 +125,9 @@ export class ModelTree implements ScopePort {
   fire(timer: Timer): void {
     const scope = this.#scopeOf(timer.path);
     scope.timers.remove(timer);
-    scope.relay(timer.target, timer.event);
+    const ask = scope.asks.of(timer.target);
+    if (ask !== undefined && ask.askId === timer.id) scope.endAsk(ask, timer.event);
+    else scope.relay(timer.target, timer.event);
   }
 
   endInvocation(path: string, { actor }: Invocation): void {
@@ -122,9 +139,13 @@ export class ModelTree implements ScopePort {
     const { draft, calls } = this;
     const { strategy = "one_for_one" } = draft.at(parentPath(path) ?? "").plan.supervision ?? {};
     if (strategy !== "one_for_one") throw new ModelGap(`the parent of ${path} restarts ${strategy}`);
-    // The events of its descendants would have to pass through it.
-    calls.take(({ from }) => pathBelow(path, from) !== null);
+    // The events of its descendants for nodes would have to pass through it, and so would the refusals of its end.
+    calls.take(({ from, to }) => from === path || (pathBelow(path, from) !== null && !to.includes("/")));
     for (const lost of calls.take(({ to }) => losesCalls && to === path)) calls.sendBehind(lost);
+    for (const [each, { owed }] of Object.entries(draft.state.members)) {
+      if (pathBelow(path, each) !== null)
+        draft.change(each, { owed: owed.filter((to) => addressOf(to)?.actor !== undefined) });
+    }
     draft.state.downSinceMs ??= draft.state.nowMs;
     this.#end(path);
     const crashed = draft.at(path);
@@ -164,7 +185,7 @@ export class ModelTree implements ScopePort {
   #start(path: string, plan: Plan, input: unknown): void {
     if ("singleton" in plan && plan.singleton === true) throw new ModelGap(`${path} is a singleton`);
     const sessionId = this.draft.newSessionId();
-    this.draft.put(path, { plan, input, sessionId, snapshot: null, invocations: [], registered: [], observers: [] });
+    this.draft.put(path, { plan, input, sessionId, snapshot: null, ...NO_WORK, observers: [] });
     for (const child of plan.children ?? []) if (isPlan(child)) this.#start(`${path}.${child.id}`, child, child.input);
     const compute = (scope: Scope): unknown => initialSnapshotOf(plan.machine, scope.forXState, input);
     this.#withMailbox(path, () => this.#transition(path, compute));
@@ -176,17 +197,34 @@ export class ModelTree implements ScopePort {
 
   /** A node drops an event that its schema rejects. @throws if an actor's schema does */
   #deliver(to: string, { event, create }: Posted): void {
+    if (isReply(event)) return this.#takeReply(event);
     const { members } = this.draft.state;
     const kind = this.settings.actors.find((each) => to.startsWith(`${each.kind.name}/`))?.kind;
     const schema = kind === undefined ? members[to]?.plan.machineOptions?.events : kind.settings.events;
     const validated = this.#validated(to, schema, event);
     if (typeof validated === "string") {
       if (kind !== undefined) throw new Error(validated);
-      return;
+      return this.#refuse(event, validated);
     }
     if (kind !== undefined && create !== undefined && !(to in members)) this.#startActor(kind, to, create.input);
     this.#noteIfMisspelt(to, validated.type);
-    this.send(to, validated);
+    if (isRunning(this.draft.state, to) || replyToOf(event) === undefined) return this.send(to, validated);
+    // A real question may wait for that node, and fails at a time of its own.
+    if (kind === undefined) throw new ModelGap(`${to} is asked while it does not run`);
+    this.#refuse(event, "it does not run");
+  }
+
+  #takeReply(reply: Reply): void {
+    const asker = askerOf(reply);
+    if (!isRunning(this.draft.state, asker)) return;
+    const ask = this.draft.at(asker).asks.find(({ askId }) => askId === addressOf(reply.to)?.askId);
+    if (ask !== undefined) this.#scopeOf(asker).endAsk(ask, copyOf(reply));
+  }
+
+  /** A node refuses a question in its own name, so the test does not hold that refusal. */
+  #refuse(event: AnyEventObject, why: string): void {
+    const replyTo = replyToOf(event);
+    if (replyTo !== undefined) this.draft.jobs.push(() => this.#takeReply(refusalTo(replyTo, "ASK_FAILED", why)));
   }
 
   #noteIfMisspelt(to: string, type: string): void {
@@ -219,14 +257,21 @@ export class ModelTree implements ScopePort {
     const { plan } = this.draft.at(path);
     const snapshot = this.draft.at(path).snapshot as AnyMachineSnapshot;
     const saved = saveContext(snapshot.context, this.outside);
+    const scope = this.#scopeOf(path);
+    const replyTo = replyToOf(event);
+    if (replyTo !== undefined) scope.asks.owe(replyTo);
+    scope.isHandled = null;
     let hasChangedInPlace: boolean;
     try {
-      this.#transition(path, (scope) => plan.machine.transition(snapshot, event, scope.forXState));
+      this.#transition(path, () => plan.machine.transition(snapshot, event, scope.forXState));
     } finally {
       // Other states share this context.
       hasChangedInPlace = restoreParts(saved);
     }
     if (hasChangedInPlace) throw new ModelGap(`${path} changes its context in place`);
+    const isIgnored = scope.isHandled !== true && this.draft.state.members[path]?.snapshot === snapshot;
+    if (isIgnored && replyTo !== undefined)
+      scope.asks.refuse(replyTo, "ASK_IGNORED", `it has ignored the event ${event.type}`);
   }
 
   #transition(path: string, compute: (scope: Scope) => unknown): void {
@@ -315,8 +360,10 @@ export class ModelTree implements ScopePort {
   }
 
   #complete(path: string): void {
+    const how = this.draft.at(path).snapshot?.status === "done" ? "finished" : "stopped";
+    this.#scopeOf(path).asks.refuseAll(`it has ${how} before it replied`);
     for (const observer of this.draft.at(path).observers) observer.complete?.();
-    this.draft.change(path, { invocations: [], registered: [], observers: [] });
+    this.draft.change(path, { ...NO_WORK, observers: [] });
   }
 
   #followList(path: string): void {
@@ -342,7 +389,9 @@ export class ModelTree implements ScopePort {
     if (isKept && isUnlisted !== true) return;
     draft.change(child, { isUnlisted: true });
     const wasRunning = isRunning(draft.state, child);
-    const hasEvents = draft.state.calls.some(({ from, to }) => from === parentPath(child) && to === child);
+    const hasEvents = draft.state.calls.some(
+      (call) => call.from === parentPath(child) && call.to === child && hasMoreThanReplies(call),
+    );
     const awaitsEvents = hasEvents && (wasRunning || snapshot === null);
     if (awaitsEvents && isKept) throw new ModelGap(`${child} is listed again before it has got its last events`);
     if (awaitsEvents) return;
@@ -377,6 +426,11 @@ export class ModelTree implements ScopePort {
     this.#scopes.set(path, scope);
     return scope;
   }
+}
+
+/** A reply has no addressee, so no child waits for it (MOB8). */
+function hasMoreThanReplies({ events, behind }: Call): boolean {
+  return [...events, ...behind].some(({ event }) => !isReply(event));
 }
 
 function heightOf(state: ModelState, path: string): number {
