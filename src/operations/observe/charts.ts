@@ -5,6 +5,8 @@ import { isReservedType } from "../../tree/protocol/machine-events.js";
 import { ACTION_FAILED } from "../../tree/statechart/crash-cause.js";
 import { activeStates, innermostStates } from "../../tree/statechart/view.js";
 
+const ACTOR_ERROR = "xstate.error.actor.";
+
 /** The innermost active states: `paid.packing`, or `lamp.on, fan.off` for parallel states. */
 export function stateText(value: StateValue): string {
   return innermostText(activeStates(value));
@@ -24,6 +26,13 @@ export function eventText(chart: MachineChart | null, type: string): string {
   const transition = chart?.transitions.find(({ event }) => event === type);
   if (transition === undefined) return type;
   return transition.from === "" ? transition.label : `${transition.label} in ${transition.from}`;
+}
+
+/** As `eventText`, for a pending timer. Only that of an ask has the type of an actor's error: `timeout: claim in waiting`. */
+export function timerText(chart: MachineChart | null, type: string): string {
+  if (!type.startsWith(ACTOR_ERROR)) return eventText(chart, type);
+  const text = eventText(chart, type);
+  return text === type ? "timeout of an ask" : text.replace(/^error/, "timeout");
 }
 
 /** The event types for which the active states have a transition. Guards may still prevent it. */

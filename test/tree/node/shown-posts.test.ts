@@ -1,9 +1,9 @@
 /** The trace, the option `inspect` and recordings show each one-way event once, with its sender and without an answer. */
 import { describe, expect, test } from "vitest";
-import { type AnyEventObject, createMachine, enqueueActions, type InspectionEvent } from "xstate";
+import { type AnyEventObject, createMachine, enqueueActions, type InspectionEvent, spawnChild } from "xstate";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind } from "../../../src/app.js";
-import { machineAt, sendToNode } from "../../../src/index.js";
+import { ask, machineAt, reply, sendToNode } from "../../../src/index.js";
 import { Inspection } from "../../../src/operations/dashboard/inspector/inspection.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
@@ -19,8 +19,13 @@ import { World } from "./kit.js";
 const PIN = "pin-4711";
 const OPEN = { type: "open", pin: PIN };
 
+const asking = (type: string) => spawnChild(ask("shop.door") as never, { input: { event: { type } } } as never);
+
 const lobby = createMachine({
   on: {
+    inquire: { actions: [asking("code"), asking("weather")] },
+    code: { actions: reply(({ event }: { event: AnyEventObject }) => event["replyTo"], PIN) },
+    "xstate.error.actor.*": {},
     go: {
       actions: enqueueActions(({ enqueue, event }) => {
         const { events, to } = event as AnyEventObject;
@@ -84,6 +89,17 @@ describe.each([false, true])("with isOneThread %s", (isOneThread) => {
       `shop → shop.door: COORD_COMMAND ${MACHINE_SEND} open from shop for shop.door`,
     ]);
     expect(await recorded()).toMatchObject([{ eventTypes: ["unlock", "open"], eventSenders: ["shop", "shop"] }]);
+  });
+
+  test("a question appears under its type, and its answer or refusal comes back without data", async () => {
+    const { world, shop, arrows, traced, recorded } = await stage({ isOneThread });
+    await world.settle(machineAt(shop, "shop").send({ type: "inquire" }));
+    await world.run(100);
+    const labels = ["(ASK_IGNORED) from shop.door", "(answer) from shop.door", "code from shop", "weather from shop"];
+    expect(arrows.map(({ type, sender }) => `${type} from ${sender}`).toSorted()).toEqual(labels);
+    expect(traced.join()).toContain(`${MACHINE_SEND} (answer) from shop.door for shop`);
+    expect((await recorded()).flatMap(({ eventTypes }) => eventTypes)).toContain("(answer)");
+    expect(JSON.stringify([arrows, traced])).not.toMatch(/xstate|ask:|pin-/);
   });
 
   test("a large event appears under its type", async () => {
