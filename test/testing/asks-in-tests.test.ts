@@ -12,7 +12,7 @@ const stock = actorKind("stock", createMachine({ on: { count: { actions: counted
 
 const orderAsking = (type: string) =>
   setup({ actors: { count: ask("stock") } }).createMachine({
-    context: { result: null as unknown },
+    context: { result: null },
     initial: "asking",
     states: {
       asking: {

@@ -160,6 +160,12 @@ it("has the questions, replies and timeouts of real nodes", async () => {
   expect(stepCount).toBeGreaterThan(8 * SEEDS.length);
 });
 
+it("grants and loses locks as real nodes do", async () => {
+  let stepCount = 0;
+  for (const seed of SEEDS) stepCount += await walkTogether(seed, randomTree(seed, { hasLocks: true }));
+  expect(stepCount).toBeGreaterThan(8 * SEEDS.length);
+});
+
 it("orders timers as real nodes do after a start of several steps", async () => {
   expect(await walkTogether(113)).toBeGreaterThan(5);
 });

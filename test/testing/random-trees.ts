@@ -14,6 +14,7 @@ import {
 import { z } from "zod";
 import { actorKind, liveKind, sendToActor } from "../../src/app.js";
 import { ask, createNode, nodeChildren, reply, sendToNode } from "../../src/index.js";
+import { holdLock } from "../../src/services.js";
 import type { Here } from "../../src/testing/index.js";
 import { seededRandom } from "../../src/testing/world/prng.js";
 
@@ -26,6 +27,7 @@ interface Role {
   /** The target and the input of each ask that it may invoke. */
   readonly asks: readonly (readonly [string, object?])[];
   readonly delayMs: number;
+  readonly isDurable?: boolean;
   readonly mayFinish?: boolean;
   readonly hasChildren?: boolean;
 }
@@ -50,17 +52,29 @@ const rememberResult = assign(({ context, event }: { context: { seen: string[] }
   seen: [...context.seen, String(event["output"] ?? event["error"].code)].slice(-3),
 }));
 
+/** The tokens of the model rise too, but may be other numbers. */
+const rememberLock = assign(({ context, event }: { context: { seen: string[] }; event: AnyEventObject }) => ({
+  seen: [...context.seen, event["name"] as string].slice(-3),
+}));
+
 const answer = reply(({ event }: { event: AnyEventObject }) => event["replyTo"], "now");
 const keep = assign({ kept: ({ event }: { event: AnyEventObject }) => event["replyTo"] });
 const answerKept = reply(({ context }: { context: { kept?: string } }) => context.kept, "later");
 
-export function randomTree(seed: number, { hasAsks = false } = {}) {
+export function randomTree(seed: number, { hasAsks = false, hasLocks = false } = {}) {
   const random = seededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)] as Item;
   const toNode = (target: string) => (event: AnyEventObject) => sendToNode(target, event);
   const toParent = (event: AnyEventObject) => sendParent(event);
 
-  function machineOf({ sends, asks, delayMs, mayFinish = false, hasChildren = false }: Role): AnyStateMachine {
+  function machineOf({
+    sends,
+    asks,
+    delayMs,
+    isDurable = false,
+    mayFinish = false,
+    hasChildren = false,
+  }: Role): AnyStateMachine {
     const transition = (...first: unknown[]) => {
       const actions = Array.from({ length: pick([0, 1, 1, 2]) }, () => pick(sends)({ type: pick(TYPES) }));
       const target = mayFinish && random() < 0.1 ? "end" : pick(STATES);
@@ -92,6 +106,11 @@ export function randomTree(seed: number, { hasAsks = false } = {}) {
       on: { ...plain.on, ...onQuestion() },
       ...(random() < 0.6 && { invoke: asking() }),
     });
+    const withLock = (plain: { on: object }) => ({
+      ...plain,
+      invoke: { src: holdLock, input: pick(["one", "two"]), onError: transition(rememberResult) },
+      on: { ...plain.on, "lock.held": { actions: rememberLock }, ...(random() < 0.7 && { "lock.lost": transition() }) },
+    });
     const state = () => ({
       on: Object.fromEntries(TYPES.map((type) => [type, transition()])),
       ...(random() < 0.4 && { after: { [delayMs]: transition() } }),
@@ -103,7 +122,12 @@ export function randomTree(seed: number, { hasAsks = false } = {}) {
       on: { "node.child": { actions: remember }, "own.*": { actions: remember } },
       initial: "s0",
       states: {
-        ...Object.fromEntries(STATES.map((name) => [name, hasAsks ? withAsks(state()) : state()])),
+        ...Object.fromEntries(
+          STATES.map((name) => [
+            name,
+            hasAsks ? withAsks(state()) : hasLocks && !isDurable && random() < 0.5 ? withLock(state()) : state(),
+          ]),
+        ),
         end: { type: "final" },
       },
     } as never) as never;
@@ -121,7 +145,7 @@ export function randomTree(seed: number, { hasAsks = false } = {}) {
         ] as const);
   const card = actorKind(
     "card",
-    machineOf({ sends: [toNode("top"), toLink], asks: [["top"], ...ofActors], delayMs: 7_013 }),
+    machineOf({ sends: [toNode("top"), toLink], asks: [["top"], ...ofActors], delayMs: 7_013, isDurable: true }),
   );
   const link = liveKind(
     "link",

@@ -52,13 +52,13 @@ function testDesk(sort: Sort, receiver: AnyStateMachine, asking: Parameters<type
   return testNode(create, { events, actors: [{ kind, id: "1" }], ...options });
 }
 
-const check: Options["check"] = (_node, { views }) =>
+const bookedOnce: Options["check"] = (_node, { views }) =>
   assert.ok(((views["top.ledger"] ?? views["ledger/1"])?.context.count ?? 0) <= 1, "booked twice");
 const eventually: Options["eventually"] = (_node, { view }) => view.value === "idle" || view.value === "served";
 
 describe.each(["node", "durable", "live"] as const)("an ask of a %s", (sort) => {
   it.each([{}, { outside: {} }])("books twice after a timeout, on a path that replays: %o", async (more) => {
-    const options = { ...RACES, ...more, check };
+    const options = { ...RACES, ...more, check: bookedOnce };
     const test = (replay?: string) =>
       failureOf(testDesk(sort, ledger({ countsOnce: false }), {}, { ...options, ...(replay && { replay }) }));
     const failure = await test();
@@ -75,7 +75,7 @@ describe.each(["node", "durable", "live"] as const)("an ask of a %s", (sort) => 
 
   it("passes once the receiver recognizes a repeat", async () => {
     // A live actor is gone for ever after a crash of its host.
-    const options = { ...RACES, maxSteps: 50, check, outside: {}, ...(sort !== "live" && { eventually }) };
+    const options = { ...RACES, maxSteps: 50, check: bookedOnce, outside: {}, ...(sort !== "live" && { eventually }) };
     const report = await testDesk(sort, ledger(), {}, options);
     expect(report).toMatchObject({ unreached: [], untaken: [], unknownEvents: [], unknownTargets: [] });
     expect(report.model).toMatchObject({ gaps: [], unrepeated: 0 });

@@ -99,9 +99,16 @@ it("takes the lock of a live actor", async () => {
   expect(await failureOf(test)).toContain('job/a loses the lock "deploy"');
 });
 
-it("names holdLock as a gap of the model", async () => {
-  const { model } = await testNode(tree({ machine: job("resting") }), { ...RACES, invocations, outside: {} });
-  expect(model?.gaps.join()).toContain("holdLock");
+it("searches the grants and losses of a lock in the model", async () => {
+  const { model } = await testNode(two(job("resting")), { ...RACES, ...oneAtATime, maxSteps: 50, outside: {} });
+  expect(model).toMatchObject({ isComplete: true, gaps: [] });
+});
+
+it("leaves the model incomplete where a machine's end passes its lock on", async () => {
+  const working = { invoke: { src: holdLock, input: "deploy" }, on: { "lock.held": "over", "lock.lost": "over" } };
+  const machine = createMachine({ initial: "working", states: { working, over: { type: "final" } } });
+  const { model } = await testNode(two(machine), { ...RACES, maxSteps: 5, outside: {} });
+  expect(model).toMatchObject({ isComplete: false, gaps: ["a lock is granted in a step in which a machine ends"] });
 });
 
 it("passes a tree whose real promises read their signal and never settle", async () => {

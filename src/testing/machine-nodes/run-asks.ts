@@ -62,7 +62,7 @@ export class RunAsks {
     const replyTo = replyToOf(event);
     if (replyTo === undefined) return this.withoutIds(describeEvent(event));
     const { replyTo: _replyTo, ...question } = event;
-    return `${this.#articleFor(replyTo)} question ${this.withoutIds(describeEvent(question as AnyEventObject))}`;
+    return `${this.#articleFor(replyTo)} question ${this.withoutIds(describeEvent(question))}`;
   }
 
   /** The same without the event's data. */

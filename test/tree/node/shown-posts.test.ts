@@ -19,7 +19,7 @@ import { World } from "./kit.js";
 const PIN = "pin-4711";
 const OPEN = { type: "open", pin: PIN };
 
-const asking = (type: string) => spawnChild(ask("shop.door") as never, { input: { event: { type } } } as never);
+const asking = (type: string) => spawnChild(ask("shop.door") as never, { input: { event: { type } } });
 
 const lobby = createMachine({
   on: {

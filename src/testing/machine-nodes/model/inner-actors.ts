@@ -4,6 +4,7 @@
  */
 import type { AnyActor, AnyEventObject } from "xstate";
 import { propertyOf } from "../../../base/mishaps.js";
+import { isHoldLock } from "../../../coordination/locks/state-lock.js";
 import { nodeChildren } from "../../../tree/node/machine/node-children.js";
 import { isAskLogic } from "../../../tree/statechart/ask-snapshot.js";
 import { STAYS_IN_TREE } from "../../../tree/statechart/logic.js";
@@ -11,12 +12,14 @@ import { hasType } from "../../../tree/statechart/untyped-events.js";
 import type { MachineTestSettings } from "../options.js";
 import { nameOf } from "../tested-machine.js";
 import type { Asks } from "./asks.js";
+import type { Locks } from "./locks.js";
 import type { Draft, Invocation } from "./state.js";
 
 export interface InnerActorsPort {
   readonly root: string;
   readonly settings: MachineTestSettings;
   readonly draft: Draft;
+  readonly locks: Locks;
   /** The machine has invoked `nodeChildren`. */
   followChildren(path: string, invocation: Invocation): void;
 }
@@ -48,6 +51,7 @@ export class InnerActors {
     if ("root" in logic || logic.start === undefined) draft.giveUp(`${path} has the inner actor ${name}`);
     if (propertyOf(actor.options, "syncSnapshot") === true) draft.giveUp(`${path} follows the snapshots of ${name}`);
     if (!hasStandIn && isAskLogic(logic)) return this.#asks.adopt(actor);
+    if (!hasStandIn && isHoldLock(logic)) return this.#port.locks.request(path, actor);
     if (!hasStandIn && logic !== nodeChildren) {
       const reallyRuns = path === root || STAYS_IN_TREE in logic;
       if (reallyRuns) draft.giveUp(`${path}: ${name} has no stand-in`);
@@ -85,6 +89,7 @@ export class InnerActors {
     if (!this.#adopted.has(actor)) this.#draft.giveUp(`${this.#path} stops an actor that is not its own`);
     const ask = this.#asks.of(actor);
     if (ask !== undefined) this.#asks.remove(ask);
+    this.#port.locks.release((request) => request.actor === actor);
     const { invocations, registered } = this.#draft.at(this.#path);
     this.#draft.change(this.#path, {
       invocations: invocations.filter((each) => each.actor !== actor),

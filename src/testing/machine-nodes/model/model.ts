@@ -36,7 +36,15 @@ export class Model {
   constructor(run: MachineRun, settings: MachineTestSettings, realStart?: RealStart) {
     const { node, core, clock } = run.tree;
     const tree = new ModelTree(node.path, settings, core.options.commandTimeoutMs);
-    this.origin = { members: {}, calls: [], timers: [], nowMs: clock.wallNow(), downSinceMs: null };
+    this.origin = {
+      members: {},
+      calls: [],
+      timers: [],
+      locks: [],
+      lastLockToken: 0,
+      nowMs: clock.wallNow(),
+      downSinceMs: null,
+    };
     this.node = nodeAt(tree.draft, node.path);
     this.#tree = tree;
     this.#realStart = realStart;

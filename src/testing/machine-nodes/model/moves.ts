@@ -9,6 +9,7 @@ import { isRetriedByHost } from "../machine-steps.js";
 import type { MachineTestSettings, TakenOutcome } from "../options.js";
 import { arrivalIdOf, PASS, RESTART } from "../race-steps.js";
 import { WAIT } from "../run-step.js";
+import { holdersOf } from "./locks.js";
 import { type Call, type Invocation, isDown, isRunning, type Member, type ModelState } from "./state.js";
 import type { ModelTree } from "./tree.js";
 
@@ -49,6 +50,7 @@ export class Moves {
       ...(mayRestart ? [this.#restart()] : []),
       ...this.#tree.settings.events.map((event) => this.#sample(event, timely)),
       ...running.flatMap((path) => this.#outcomes(path, state.members[path] as Member, timely)),
+      ...[...new Set(holdersOf(state).map(({ path }) => path))].map((path) => this.#lockLoss(path, timely)),
       ...this.#timeMoves(state, timely),
       ...running.flatMap((path) => this.#crashes(state, path)),
     ];
@@ -98,6 +100,15 @@ export class Moves {
     const type = `xstate.${"error" in outcome ? "error" : "done"}.actor.${actorId}`;
     tree.endInvocation(path, invocation);
     tree.send(path, { type, ...copyOf(outcome), actorId });
+  }
+
+  #lockLoss(path: string, overtaken: readonly Call[]): Move {
+    return {
+      id: idOf(`${path} loses its locks`),
+      overtaken,
+      isDeviation: true,
+      take: () => this.#tree.locks.lose(path),
+    };
   }
 
   #timeMoves({ timers, calls, nowMs, downSinceMs }: ModelState, overtaken: readonly Call[]): readonly Move[] {

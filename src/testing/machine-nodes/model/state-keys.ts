@@ -17,12 +17,13 @@ export class StateKeys {
   #textLength = 0;
 
   /** `textLength` is that of the texts which it had to read for this key. */
-  keyOf({ members, calls, timers }: ModelState, outsideText: string): { key: string; textLength: number } {
+  keyOf({ members, calls, timers, locks }: ModelState, outsideText: string): { key: string; textLength: number } {
     this.#textLength = 0;
     let key = `${this.#numberOfText(outsideText)}`;
     for (const path of Object.keys(members).toSorted()) key += ` ${this.#keyOfMember(path, members[path] as Member)}`;
     for (const call of calls) key += `c${this.#numberOf(call, () => ({ ...call, sinceMs: 0 }))}`;
     for (const timer of timers) key += `t${this.#numberOf(timer, () => partsOfTimer(timer))}`;
+    for (const lock of locks) key += `l${this.#numberOf(lock, () => [lock.name, lock.path])}`;
     return { key, textLength: this.#textLength };
   }
 

@@ -87,6 +87,15 @@ export interface Timer {
   readonly isImminent?: boolean;
 }
 
+/** One invocation of `holdLock`. */
+export interface LockRequest {
+  readonly name: string;
+  readonly path: string;
+  readonly actor: AnyActor;
+  /** Whether its machine has got `lock.held`. */
+  readonly isGranted: boolean;
+}
+
 /** A step changes the fields of its own copy. What they hold is shared between states, and never changes. */
 export interface ModelState {
   /** By path. Those that have crashed come last, in the order of their crashes. */
@@ -95,6 +104,9 @@ export interface ModelState {
   calls: readonly Call[];
   /** Earliest first. */
   timers: readonly Timer[];
+  /** Oldest first. */
+  locks: readonly LockRequest[];
+  lastLockToken: number;
   nowMs: number;
   /** Null unless a crashed machine has not restarted. */
   downSinceMs: number | null;
@@ -125,7 +137,7 @@ export function childrenOf({ members }: ModelState, path: string): readonly stri
 
 /** The state that the present step is making, and the work that the step has left. */
 export class Draft {
-  state: ModelState = { members: {}, calls: [], timers: [], nowMs: 0, downSinceMs: null };
+  state: ModelState = { members: {}, calls: [], timers: [], locks: [], lastLockToken: 0, nowMs: 0, downSinceMs: null };
   /** What follows within this step, first things first. */
   jobs: (() => void)[] = [];
   /** What follows only when no other job is left. */

@@ -6,7 +6,7 @@
  * simpler here: a node ends at once, an event for one that has ended is not tried again, a restart takes a fixed time, the
  * calls that one step opens are in a fixed order, and an event for an id that is not listed waits for that id's next child.
  */
-import type { AnyEventObject, AnyMachineSnapshot } from "xstate";
+import type { AnyActor, AnyEventObject, AnyMachineSnapshot } from "xstate";
 import { isLiveKind } from "../../../actors/live/live-kind.js";
 import { applySchema } from "../../../actors/shard/checks.js";
 import type { NodeChildEvent } from "../../../tree/node/machine/child-news.js";
@@ -22,6 +22,7 @@ import type { MachineTestSettings } from "../options.js";
 import { AskIds } from "./ask-ids.js";
 import { askerOf } from "./asks.js";
 import { Calls } from "./calls.js";
+import { Locks } from "./locks.js";
 import { Scope, type ScopePort } from "./scope.js";
 import {
   type Call,
@@ -51,6 +52,7 @@ export class ModelTree implements ScopePort {
   readonly settings: MachineTestSettings;
   readonly draft = new Draft();
   readonly calls: Calls;
+  readonly locks: Locks = new Locks(this);
   readonly commandTimeoutMs: number;
   /** The outside state before this step. A context may refer to it. */
   outside: SavedOutside | null = null;
@@ -61,6 +63,8 @@ export class ModelTree implements ScopePort {
   readonly #scopes = new Map<string, Scope>();
   /** The events that wait for each machine that is in a transition. */
   readonly #mailboxes = new Map<string, AnyEventObject[]>();
+  /** Whether a machine has finished or was unlisted in this step. */
+  #hasOrderlyEnd = false;
   #askIds = new AskIds(this.draft.state, "");
 
   constructor(root: string, settings: MachineTestSettings, commandTimeoutMs: number) {
@@ -77,12 +81,16 @@ export class ModelTree implements ScopePort {
     this.calls.beginStep();
     this.#askIds = new AskIds(from, this.outside?.text ?? "");
     this.#mailboxes.clear();
+    this.#hasOrderlyEnd = false;
     take();
     for (let job = draft.takeJob(); job !== undefined; job = draft.takeJob()) {
       draft.countWork();
       job();
     }
     if (draft.gap !== null) throw draft.gap;
+    // A real end takes time, so the grant may come before or after its last events and its news.
+    if (this.#hasOrderlyEnd && draft.state.lastLockToken !== from.lastLockToken)
+      throw new ModelGap("a lock is granted in a step in which a machine ends");
     return draft.state;
   }
 
@@ -130,7 +138,7 @@ export class ModelTree implements ScopePort {
     else scope.relay(timer.target, timer.event);
   }
 
-  endInvocation(path: string, { actor }: Invocation): void {
+  endInvocation(path: string, { actor }: { readonly actor: AnyActor }): void {
     this.#scopeOf(path).innerActors.stop(actor);
   }
 
@@ -186,7 +194,11 @@ export class ModelTree implements ScopePort {
     if ("singleton" in plan && plan.singleton === true) throw new ModelGap(`${path} is a singleton`);
     const sessionId = this.draft.newSessionId();
     this.draft.put(path, { plan, input, sessionId, snapshot: null, ...NO_WORK, observers: [] });
-    for (const child of plan.children ?? []) if (isPlan(child)) this.#start(`${path}.${child.id}`, child, child.input);
+    const startChildren = (): void => {
+      for (const child of plan.children ?? [])
+        if (isPlan(child)) this.#start(`${path}.${child.id}`, child, child.input);
+    };
+    this.locks.ordered(startChildren, (each) => hopsToStartOf(this.draft.state, each));
     const compute = (scope: Scope): unknown => initialSnapshotOf(plan.machine, scope.forXState, input);
     this.#withMailbox(path, () => this.#transition(path, compute));
   }
@@ -340,6 +352,7 @@ export class ModelTree implements ScopePort {
     if (path === this.root) return this.#complete(path);
     if (before.plan.restart === "permanent") throw new ModelGap(`${path} finishes and restarts`);
     if (before.snapshot === null) this.#tellParent(path, { status: "up" });
+    this.#hasOrderlyEnd = true;
     this.#end(path);
     this.#tellParent(path, { status: "done", output: snapshot.output });
   }
@@ -362,6 +375,7 @@ export class ModelTree implements ScopePort {
   #complete(path: string): void {
     const how = this.draft.at(path).snapshot?.status === "done" ? "finished" : "stopped";
     this.#scopeOf(path).asks.refuseAll(`it has ${how} before it replied`);
+    this.locks.release((request) => request.path === path);
     for (const observer of this.draft.at(path).observers) observer.complete?.();
     this.draft.change(path, { ...NO_WORK, observers: [] });
   }
@@ -397,6 +411,7 @@ export class ModelTree implements ScopePort {
     if (awaitsEvents) return;
     // Its last view stays, as in `RunMachines.views`.
     if (snapshot?.status === "done" && !listed.has(child)) return;
+    this.#hasOrderlyEnd = true;
     this.#end(child);
     if (wasRunning) this.#tellParent(child, { status: "down" });
     draft.remove(child);
@@ -431,6 +446,11 @@ export class ModelTree implements ScopePort {
 /** A reply has no addressee, so no child waits for it (MOB8). */
 function hasMoreThanReplies({ events, behind }: Call): boolean {
   return [...events, ...behind].some(({ event }) => !isReply(event));
+}
+
+/** Real children start side by side: a start goes down to the leaves, and each machine runs once its children do. */
+function hopsToStartOf(state: ModelState, path: string): number {
+  return path.split(".").length + 2 * heightOf(state, path);
 }
 
 function heightOf(state: ModelState, path: string): number {
