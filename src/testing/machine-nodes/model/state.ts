@@ -31,6 +31,11 @@ export interface Invocation {
   readonly received: readonly AnyEventObject[];
 }
 
+export interface OpenAsk {
+  readonly actor: AnyActor;
+  readonly askId: string;
+}
+
 /** One machine. */
 export interface Member {
   readonly plan: Plan;
@@ -40,6 +45,9 @@ export interface Member {
   /** Null from a crash until the restart. */
   readonly snapshot: AnyMachineSnapshot | null;
   readonly invocations: readonly Invocation[];
+  readonly asks: readonly OpenAsk[];
+  /** The `replyTo` of each question that it has taken, and has neither answered nor passed on. */
+  readonly owed: readonly string[];
   /** Its running inner actors that have a `systemId`. */
   readonly registered: readonly AnyActor[];
   /** What its actions have subscribed to its end. */
@@ -79,6 +87,15 @@ export interface Timer {
   readonly isImminent?: boolean;
 }
 
+/** One invocation of `holdLock`. */
+export interface LockRequest {
+  readonly name: string;
+  readonly path: string;
+  readonly actor: AnyActor;
+  /** Whether its machine has got `lock.held`. */
+  readonly isGranted: boolean;
+}
+
 /** A step changes the fields of its own copy. What they hold is shared between states, and never changes. */
 export interface ModelState {
   /** By path. Those that have crashed come last, in the order of their crashes. */
@@ -87,6 +104,9 @@ export interface ModelState {
   calls: readonly Call[];
   /** Earliest first. */
   timers: readonly Timer[];
+  /** Oldest first. */
+  locks: readonly LockRequest[];
+  lastLockToken: number;
   nowMs: number;
   /** Null unless a crashed machine has not restarted. */
   downSinceMs: number | null;
@@ -102,7 +122,12 @@ export function isRunning({ members }: ModelState, path: string): boolean {
 
 /** Whether calls to the path wait for a restart. */
 export function isDown(state: ModelState, path: string): boolean {
-  return state.downSinceMs !== null && path in state.members && !isRunning(state, path);
+  if (state.downSinceMs === null) return false;
+  if (path in state.members) return !isRunning(state, path);
+  // A crash has removed the descendants.
+  return Object.entries(state.members).some(
+    ([above, { snapshot }]) => snapshot === null && path.startsWith(`${above}.`),
+  );
 }
 
 export function childrenOf({ members }: ModelState, path: string): readonly string[] {
@@ -112,7 +137,7 @@ export function childrenOf({ members }: ModelState, path: string): readonly stri
 
 /** The state that the present step is making, and the work that the step has left. */
 export class Draft {
-  state: ModelState = { members: {}, calls: [], timers: [], nowMs: 0, downSinceMs: null };
+  state: ModelState = { members: {}, calls: [], timers: [], locks: [], lastLockToken: 0, nowMs: 0, downSinceMs: null };
   /** What follows within this step, first things first. */
   jobs: (() => void)[] = [];
   /** What follows only when no other job is left. */
