@@ -8,6 +8,7 @@
 import { MachineError } from "../../base/errors.js";
 import { propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { isPath } from "./path.js";
+import { redactSecrets } from "../../base/secrets.js";
 
 /** It is reserved, so no caller can send it and no user's machine gets it. */
 export const REPLY = "xstate.reply";
@@ -84,7 +85,19 @@ export function isReply(event: unknown): event is Reply {
 }
 
 export function refusalTo(to: string, code: RefusalCode, why: string): Reply {
-  return { type: REPLY, to, refusal: [code, shortened(why, WHY_LENGTH_MAX).toWellFormed()] };
+  return { type: REPLY, to, refusal: [code, shortened(redactSecrets(why), WHY_LENGTH_MAX).toWellFormed()] };
+}
+
+/**
+ * The refusal of a question that no transition has taken. A machine that has passed it on has acted on it, so the asker
+ * must not be told that it had no effect. `sender` is the machine that has sent the event, if any.
+ */
+export function refusalOfIgnored(to: string, type: string, sender: string | undefined): Reply {
+  const { path, actor } = addressOf(to) ?? {};
+  const isAsker =
+    sender === undefined || sender === path || (actor !== undefined && sender === `${actor.kind}/${actor.id}`);
+  if (isAsker) return refusalTo(to, "ASK_IGNORED", `it has ignored the event ${type}`);
+  return refusalTo(to, "ASK_FAILED", `${sender} has passed the event ${type} on to a machine that has ignored it`);
 }
 
 /** The refusal that takes the place of a reply which cannot be sent. */

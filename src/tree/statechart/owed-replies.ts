@@ -1,6 +1,8 @@
 /** The questions that a running machine has taken, and has neither answered nor passed on. Its end refuses them. */
+import type { AnyEventObject } from "xstate";
 import { rememberLatest } from "../../base/remember-latest.js";
-import { type RefusalCode, refusalTo, type Reply } from "../protocol/reply.js";
+import { refusalOfIgnored, refusalTo, type Reply, replyToOf } from "../protocol/reply.js";
+import { machineNameOf, type Sender } from "./step-marks.js";
 
 /** A machine may never reply. The askers of older questions then wait for their timeouts. */
 const OWED_MAX = 10_000;
@@ -22,11 +24,16 @@ export class OwedReplies {
     this.#owed.delete(replyTo);
   }
 
-  refuse(replyTo: string, code: RefusalCode, why: string): void {
-    if (this.#owed.delete(replyTo)) this.#send(refusalTo(replyTo, code, why));
+  /** Does nothing unless the event is a question. */
+  refuseIgnored(event: AnyEventObject, sender: Sender | null): void {
+    const replyTo = replyToOf(event) ?? "";
+    if (this.#owed.delete(replyTo)) this.#send(refusalOfIgnored(replyTo, event.type, machineNameOf(sender)));
   }
 
   refuseAll(why: string): void {
-    for (const replyTo of this.#owed.keys()) this.refuse(replyTo, "ASK_FAILED", why);
+    for (const replyTo of this.#owed.keys()) {
+      this.#owed.delete(replyTo);
+      this.#send(refusalTo(replyTo, "ASK_FAILED", why));
+    }
   }
 }

@@ -29,6 +29,11 @@ export function senderOf(name: string | null, { isMachine = false } = {}): Sende
   return name === null || name === "" ? null : { name, isMachine };
 }
 
+/** Undefined for plain code, and for a sender that is not known. */
+export function machineNameOf(sender: Sender | null | undefined): string | undefined {
+  return sender?.isMachine === true ? sender.name : undefined;
+}
+
 /** Returns the shared object with the marks of this step. `previous` spares the search if a sender repeats itself. */
 export function sharedMarks(step: StepMarks, previous: StepMarks | undefined): StepMarks {
   if (previous !== undefined && areEqual(previous, step)) return previous;

@@ -129,6 +129,15 @@ describe.each(pairsOf(KINDS))("$from asks $to", (kinds) => {
     expect([got, heard]).toEqual([[4], [{ type: "double", n: 2, replyTo: expect.any(String) }]]);
   });
 
+  it("does not call a question ignored that was passed on", async () => {
+    const pass = { actions: sendTo(kinds.from, "third", ({ event }: Args) => ({ ...event, type: "never" })) };
+    const { scene, go, got, errors } = await pair(kinds, { on: { pass } });
+    await scene.place(kinds.from, "third", receiverOf([]));
+    await go({ type: "pass" });
+    expect(got).toEqual(["ASK_FAILED"]);
+    expect(errors[0]?.message).toContain("has passed the event never on");
+  });
+
   it("leaves the reply to the machine to which it passes the question", async () => {
     const pass = {
       target: "done",
@@ -251,4 +260,16 @@ describe.each(KINDS)("a %s", (kind) => {
       expect(got).toEqual(["ASK_FAILED", "ASK_FAILED"]);
     },
   );
+});
+
+it("a node's own code learns whether its machine has ignored a question, or has passed it on", async () => {
+  const pass = { actions: sendTo("node", "third", ({ event }: Args) => ({ ...event, type: "never" })) };
+  const { scene, receiver } = await pair({ from: "plain", to: "node" }, { on: { pass } });
+  await scene.place("node", "third", receiverOf([]));
+  const codeAt = (type: string) =>
+    receiver
+      .at(receiver.node)
+      .ask({ type } as never)
+      .catch(({ code }) => code);
+  expect(await scene.settle(Promise.all(["never", "pass"].map(codeAt)))).toEqual(["ASK_IGNORED", "ASK_FAILED"]);
 });

@@ -17,7 +17,7 @@ it.each([
 describe.each(KINDS)("an ask of a %s ends in onError", (from) => {
   it.each([
     ["no input", ask("shop.host"), undefined, "input must be"],
-    ["the event as its input", ask("shop.host"), event, "type"],
+    ["the event as its input", ask("shop.host"), event, "input must be { event }"],
     ["no event", ask("shop.host"), {}, "input.event must be an event"],
     [
       "a reply as its event",

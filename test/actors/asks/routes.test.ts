@@ -1,5 +1,6 @@
 /** Rules see a question as a send. A reply passes them, and reaches a node that takes no more events. */
 import { describe, expect, it } from "vitest";
+import { assign } from "xstate";
 import { actorKind } from "../../../src/actors.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
 import { liveKind } from "../../../src/app.js";
@@ -153,3 +154,39 @@ it("answers a client in the same thread", async () => {
   const answers = ["shop", "shop.host"].map((path) => machineAt(client, path).ask(DOUBLE as never));
   expect(await Promise.all(answers)).toEqual([42, 42]);
 });
+
+describe.each(["node", "client"] as const)("a %s gets its reply after the root was replaced", (from) => {
+  it("if the receiver joins the new root first", async () => {
+    const { scene, world, go, tell, got } = await pair({ from, to: "node" });
+    await go({ type: "keep" });
+    await scene.settle(scene.root.stop());
+    await tell({ type: "release", answer: 7 });
+    const asker = world.host(from === "node" ? "shop.site" : "gateway");
+    asker.pause(3_000);
+    world.restart("shop");
+    await world.run(20_000);
+    expect(got).toEqual([7]);
+  });
+
+  it("if the old root was killed before it had confirmed the reply", async () => {
+    const { world, go, tell, got } = await pair({ from, to: "node" });
+    await go({ type: "keep" });
+    world.kill("shop");
+    await tell({ type: "release", answer: 7 });
+    world.restart("shop");
+    await world.run(20_000);
+    expect(got).toEqual([7]);
+  });
+});
+
+it.each(pairsOf(["node", "plain"] as const, ["live", "durable"]))(
+  "$from gets no password from the crash of a $to actor",
+  async (kinds) => {
+    const leak = (): never => {
+      throw new Error("cannot reach postgres://app:hunter2@db/shop");
+    };
+    const { go, errors } = await pair(kinds, { on: { leak: { actions: assign(leak) } } });
+    await go({ type: "leak" });
+    expect(errors.map(({ code, message }) => [code, message.includes("hunter2")])).toEqual([["ASK_FAILED", false]]);
+  },
+);

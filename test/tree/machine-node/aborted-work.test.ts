@@ -267,3 +267,12 @@ describe("a live actor", () => {
     expect(lines).toEqual(["started", "gone", "hook"]);
   });
 });
+
+it("a crashed machine's node fails at once, while its promise still cleans up", async () => {
+  const { add, machine, lines, untilLines, world } = setUp();
+  const job = add("job", { machine });
+  await untilLines(1);
+  send(job, "job", "jam");
+  await world.run(500);
+  expect([job.state, lines]).toEqual(["FAILED", ["started"]]);
+});

@@ -10,6 +10,7 @@ import {
   addressOf,
   errorIn,
   isReply,
+  refusalOfIgnored,
   refusalTo,
   type Reply,
   REPLY,
@@ -23,8 +24,9 @@ import type { ActorAddress } from "../../kind/views.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import type { StepResult } from "../../statechart/durable-actor.js";
 import type { ActorRecord } from "../steps/record.js";
-import type { Step } from "../steps/steps.js";
+import type { Cause, Step } from "../steps/steps.js";
 import { type EncodedMessage, encodeOutgoing, peekMessage, type Undeliverable, withoutMarks } from "./messages.js";
+import { machineNameOf } from "../../../tree/statechart/step-marks.js";
 
 export function contains(bytes: Uint8Array, text: string): boolean {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(text);
@@ -40,7 +42,7 @@ export function hasReplyBefore(messages: readonly Uint8Array[], atMs: number): b
 /** `before` is the snapshot before the step, and `isHandled` is undefined for one of the actor's own events. */
 export function refusalsAfter(
   before: Uint8Array,
-  event: AnyEventObject,
+  { event, sender }: Cause,
   { isDone, bytes, answered }: StepResult,
   isHandled: boolean | undefined,
 ): readonly Reply[] | undefined {
@@ -48,7 +50,7 @@ export function refusalsAfter(
   if (!isDone) {
     const isIgnored =
       asked !== undefined && isHandled === false && !answered.includes(asked) && !contains(bytes, asked);
-    return isIgnored ? [refusalTo(asked, "ASK_IGNORED", `it has ignored the event ${event.type}`)] : undefined;
+    return isIgnored ? [refusalOfIgnored(asked, event.type, machineNameOf(sender))] : undefined;
   }
   const owed = replyTosIn([before, bytes]);
   if (asked !== undefined) owed.add(asked);

@@ -482,7 +482,7 @@ export class Stepper {
       atMs,
       isHandled,
     );
-    const refusals = refusalsAfter(base.snapshot, cause.event, result, isHandled);
+    const refusals = refusalsAfter(base.snapshot, cause, result, isHandled);
     if (!stepped.isDone) return { record, cause, effects, messages, refusals, content, isHandled };
     const deadLetters = this.#undeliverable(base.parked, "the receiver has finished");
     return { record, cause, effects, messages, deadLetters, refusals, isHandled };

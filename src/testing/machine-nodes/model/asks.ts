@@ -5,7 +5,7 @@
  * and an old `replyTo` still reaches no later ask.
  */
 import type { AnyActor, AnyEventObject } from "xstate";
-import { type RefusalCode, refusalTo, type Reply, replyToFor, addressOf } from "../../../tree/protocol/reply.js";
+import { refusalTo, type Reply, replyToFor, addressOf } from "../../../tree/protocol/reply.js";
 import { hasValidInput, inputOf, receiverOfAsk, snapshotAfter, timeoutOf } from "../ask-outcomes.js";
 import { nameOf } from "../tested-machine.js";
 import type { Calls } from "./calls.js";
@@ -85,12 +85,12 @@ export class Asks {
     return true;
   }
 
-  refuse(replyTo: string, code: RefusalCode, why: string): void {
-    if (this.settle(replyTo)) this.#sendReply(refusalTo(replyTo, code, why));
+  refuse(refusal: Reply): void {
+    if (this.settle(refusal.to)) this.#sendReply(refusal);
   }
 
   refuseAll(why: string): void {
-    for (const replyTo of this.#member.owed) this.refuse(replyTo, "ASK_FAILED", why);
+    for (const replyTo of this.#member.owed) this.refuse(refusalTo(replyTo, "ASK_FAILED", why));
   }
 
   #sendReply(reply: Reply): void {

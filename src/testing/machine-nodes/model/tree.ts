@@ -12,7 +12,14 @@ import { applySchema } from "../../../actors/shard/checks.js";
 import type { NodeChildEvent } from "../../../tree/node/machine/child-news.js";
 import { isUnknownEvent } from "../../../tree/node/machine/events/unknown-events.js";
 import { lastToken, parentPath, pathBelow } from "../../../tree/protocol/path.js";
-import { addressOf, isReply, refusalTo, type Reply, replyToOf } from "../../../tree/protocol/reply.js";
+import {
+  addressOf,
+  isReply,
+  refusalTo,
+  type Reply,
+  refusalOfIgnored,
+  replyToOf,
+} from "../../../tree/protocol/reply.js";
 import { FINISHED_CHILDREN_KEPT } from "../../../tree/statechart/finished-children.js";
 import { initialSnapshotOf } from "../../../tree/statechart/initial-context.js";
 import { judgeUnknownEvent } from "../../../tree/statechart/misspelt-events.js";
@@ -109,10 +116,10 @@ export class ModelTree implements ScopePort {
   }
 
   /** Gives the machine an event that needs no validation. */
-  send(path: string, event: AnyEventObject): void {
+  send(path: string, event: AnyEventObject, sender?: string): void {
     const mailbox = this.#mailboxes.get(path);
     if (mailbox !== undefined) mailbox.push(event);
-    else this.#withMailbox(path, () => this.#process(path, event));
+    else this.#withMailbox(path, () => this.#process(path, event, sender));
   }
 
   /** @throws if the schema rejects it */
@@ -124,7 +131,7 @@ export class ModelTree implements ScopePort {
 
   arrive(call: Call): void {
     this.calls.take((each) => each === call);
-    for (const posted of call.events) this.#deliver(call.to, posted);
+    for (const posted of call.events) this.#deliver(call.from, call.to, posted);
     this.calls.sendBehind(call);
     const wasAwaited = this.draft.state.members[call.to]?.isUnlisted === true;
     if (wasAwaited) this.draft.jobs.push(() => this.#followList(call.from));
@@ -208,7 +215,7 @@ export class ModelTree implements ScopePort {
   }
 
   /** A node drops an event that its schema rejects. @throws if an actor's schema does */
-  #deliver(to: string, { event, create }: Posted): void {
+  #deliver(from: string, to: string, { event, create }: Posted): void {
     if (isReply(event)) return this.#takeReply(event);
     const { members } = this.draft.state;
     const kind = this.settings.actors.find((each) => to.startsWith(`${each.kind.name}/`))?.kind;
@@ -220,7 +227,10 @@ export class ModelTree implements ScopePort {
     }
     if (kind !== undefined && create !== undefined && !(to in members)) this.#startActor(kind, to, create.input);
     this.#noteIfMisspelt(to, validated.type);
-    if (isRunning(this.draft.state, to) || replyToOf(event) === undefined) return this.send(to, validated);
+    if (isRunning(this.draft.state, to) || replyToOf(event) === undefined) {
+      // An actor's events for a node have the name of the node that it borrows.
+      return this.send(to, validated, kind === undefined && from.includes("/") ? this.root : from);
+    }
     // A real question may wait for that node, and fails at a time of its own.
     if (kind === undefined) throw new ModelGap(`${to} is asked while it does not run`);
     this.#refuse(event, "it does not run");
@@ -263,7 +273,7 @@ export class ModelTree implements ScopePort {
     this.#mailboxes.delete(path);
   }
 
-  #process(path: string, event: AnyEventObject): void {
+  #process(path: string, event: AnyEventObject, sender?: string): void {
     if (!isRunning(this.draft.state, path)) return;
     if (!hasType(event)) throw untypedError(event);
     const { plan } = this.draft.at(path);
@@ -282,8 +292,7 @@ export class ModelTree implements ScopePort {
     }
     if (hasChangedInPlace) throw new ModelGap(`${path} changes its context in place`);
     const isIgnored = scope.isHandled !== true && this.draft.state.members[path]?.snapshot === snapshot;
-    if (isIgnored && replyTo !== undefined)
-      scope.asks.refuse(replyTo, "ASK_IGNORED", `it has ignored the event ${event.type}`);
+    if (isIgnored && replyTo !== undefined) scope.asks.refuse(refusalOfIgnored(replyTo, event.type, sender));
   }
 
   #transition(path: string, compute: (scope: Scope) => unknown): void {
@@ -368,7 +377,7 @@ export class ModelTree implements ScopePort {
     this.#complete(path);
     draft.state.timers = draft.state.timers.filter((timer) => timer.path !== path);
     for (const { to, events, behind } of this.calls.take(({ from }) => from === path)) {
-      for (const posted of [...events, ...behind]) draft.jobs.push(() => this.#deliver(to, posted));
+      for (const posted of [...events, ...behind]) draft.jobs.push(() => this.#deliver(path, to, posted));
     }
   }
 

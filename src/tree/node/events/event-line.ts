@@ -8,7 +8,7 @@ import * as rules from "../../../../machines/events/line.js";
 import { HINDRANCE_KINDS, SILENCE_AT_STOP_MS } from "../../../../machines/events/waiting.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../../protocol/messages.js";
 import { lastToken, parentPath } from "../../protocol/path.js";
-import type { Hindrance, Post } from "../../protocol/post.js";
+import { hasReplies, type Hindrance, type Post } from "../../protocol/post.js";
 import type { Channel } from "../../session/channel.js";
 import type { LineEnd, SessionEvents } from "../core/line-end.js";
 import type { EventNode } from "./event-node.js";
@@ -343,6 +343,7 @@ export class EventLine implements SessionEvents {
     const { state } = this;
     const why = `the session with ${this.peer} has ended`;
     const isLowerBound = rules.mayHaveHeldMore(state, this.#heardAtMs);
+    this.#repeatReplies();
     this.#loseUnconfirmed(Infinity, why);
     for (const [target, { count }] of state.pauses)
       node.needLosses().note({ target, type: "", count, why, isUnknown: true, isLowerBound });
@@ -357,6 +358,12 @@ export class EventLine implements SessionEvents {
     this.#prune();
     this.#putBack([]);
     this.#loseUnconfirmed(Infinity, `${this.#port.node.core.path} ended before ${this.peer} answered`);
+  }
+
+  /** Only the first reply counts, so another process may get those that the lost one has not confirmed. */
+  #repeatReplies(): void {
+    const replies = this.#unconfirmed.filter(({ post, isReturned }) => hasReplies(post) && !isReturned);
+    if (replies.length > 0) this.#port.putBack(replies.map(({ post }) => post));
   }
 
   #loseUnconfirmed(count: number, why: string): void {

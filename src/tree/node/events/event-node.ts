@@ -20,6 +20,8 @@ export interface EventNode extends OperatedNode {
   readonly leaseChain: LeaseChain;
   readonly childRuns: ChildRuns | null;
   readonly isPool: boolean;
+  /** When it began to run. */
+  readonly beganAtMs: number;
   readonly isWithdrawn: boolean;
   readonly takesWork: boolean;
   /** It has told its peers that it takes no more posts. */

@@ -144,9 +144,17 @@ function toAsker(node: EventNode, post: Post): Hindrance | undefined {
   const id = childTowards(core.path, post.path);
   const link =
     id === CLIENTS_ID ? clients?.links.get(post.path.slice(core.path.length + id.length + 2)) : children.get(id);
-  if (link === undefined) return dropPosts(node, [post], { why: "its asker has ended" });
+  if (link === undefined) return awaitAsker(node, post, id);
   const isHeld = !link.isLocal && !isWithin(core.path, post.from) && !leaseChain.permitsRelay(post, link);
   return isHeld ? awaitLease(node) : hop(node, link, link, post); // LSC5
+}
+
+/** A new node does not know its predecessor's children yet. Clients and members of pools are forgotten between two sessions. */
+function awaitAsker(node: EventNode, post: Post, id: string): Hindrance | undefined {
+  const { core } = node;
+  const mayJoin = id === CLIENTS_ID || node.isPool || core.now() < node.beganAtMs + core.options.commandTimeoutMs;
+  if (!mayJoin) return dropPosts(node, [post], { why: "its asker has ended" });
+  return { kind: "absent", why: "its asker has not joined" };
 }
 
 function toLink(node: EventNode, link: ChildLink, post: Post): Hindrance | undefined {

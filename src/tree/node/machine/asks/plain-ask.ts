@@ -3,12 +3,15 @@ import { Deadline, type WaitOptions } from "../../../../base/async/deadline.js";
 import { InvalidOptionError, MachineError } from "../../../../base/errors.js";
 import { textOf } from "../../../../base/mishaps.js";
 import { delay } from "../../../../base/option-checks.js";
-import { askTimedOut, errorIn, type Reply, replyToFor } from "../../../protocol/reply.js";
+import { askTimedOut, errorIn, refusalTo, type Reply, replyToFor } from "../../../protocol/reply.js";
 import type { NodeCore } from "../../core/core.js";
 import { addServiceToCore } from "../../core/services.js";
 import { openAsksOf } from "../../events/open-asks.js";
 import { isOnlyOfView } from "../events/sending.js";
 import { newAskId } from "./ask-ids.js";
+import { redactSecrets } from "../../../../base/secrets.js";
+import { asLongWait } from "../../../../base/user-context.js";
+import type { Sender } from "../../../statechart/step-marks.js";
 
 /** Delivers the question. The signal aborts if the ask ends without a reply. */
 type SendQuestion = (question: object, signal: AbortSignal) => Promise<unknown>;
@@ -29,7 +32,12 @@ export async function askFrom(core: NodeCore, ask: PlainAsk, send: SendQuestion)
   if (deadline.isOver) deadline.signal.throwIfAborted();
   const askId = newAskId(core);
   const { takers } = openAsksOf(core);
-  const replied = deadline.race(new Promise<Reply>((resolve) => takers.set(askId, resolve)));
+  const arrived = new Promise<Reply>((resolve) => {
+    takers.set(askId, (reply, { sender }) =>
+      resolve(receiver === core.path ? ofOwnMachine(core, reply, sender) : reply),
+    );
+  });
+  const replied = deadline.race(arrived);
   const forget = followNode(core, replied, () => deadline.end(askerEnded(core, receiver)));
   const fail = (cause: unknown): void => {
     if (isOnlyOfView(cause)) return;
@@ -39,7 +47,7 @@ export async function askFrom(core: NodeCore, ask: PlainAsk, send: SendQuestion)
   };
   try {
     send({ ...(ask.event as object), replyTo: replyToFor(askId, core) }, deadline.signal).catch(fail);
-    const reply = await replied;
+    const reply = await asLongWait(replied);
     const error = errorIn(reply, receiver);
     if (error !== null) throw error;
     return reply.answer;
@@ -47,6 +55,12 @@ export async function askFrom(core: NodeCore, ask: PlainAsk, send: SendQuestion)
     takers.delete(askId);
     forget();
   }
+}
+
+/** A machine to which the node's own has passed the question cannot tell that one from the asker, who has the same path. */
+function ofOwnMachine({ path }: NodeCore, reply: Reply, sender: Sender | null): Reply {
+  if (reply.refusal?.[0] !== "ASK_IGNORED" || sender?.name === path) return reply;
+  return refusalTo(reply.to, "ASK_FAILED", "it has passed the event on to a machine that has ignored it");
 }
 
 /** A stop waits for the ask as it does for a call. Returns the function that ends this. */
@@ -61,7 +75,7 @@ function followNode(core: NodeCore, replied: Promise<unknown>, end: () => void):
 }
 
 function undelivered(receiver: string, cause: unknown): MachineError {
-  const problem = textOf(cause).replace(`the machine at ${receiver}: `, "");
+  const problem = redactSecrets(textOf(cause)).replace(`the machine at ${receiver}: `, "");
   return new MachineError("ASK_FAILED", receiver, problem, { cause });
 }
 
