@@ -5,7 +5,7 @@ import { actors } from "../../src/actors.js";
 import { memoryActors } from "../../src/actors/state/memory.js";
 import { actorKind, callLive, enqueueTask, fromTask, liveKind, sendToActor, startApp } from "../../src/app.js";
 import { textOf } from "../../src/base/mishaps.js";
-import { createNode, machineAt, type Node, nodeOf, sendToNode } from "../../src/index.js";
+import { ask, createNode, machineAt, type Node, nodeOf, reply, sendToNode } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { quiet } from "../actors/live/kit.js";
 import { mail } from "../actors/sending/kit.js";
@@ -23,7 +23,11 @@ const record = (cell: string, outcome: string): void =>
   void outcomes.set(cell, [...(outcomes.get(cell) ?? []), outcome]);
 
 const receiver = (name: string) =>
-  createMachine({ on: { note: { actions: ({ event }) => record(event["cell"], name) } } });
+  createMachine({
+    on: {
+      note: { actions: [({ event }) => record(event["cell"], name), reply(({ event }) => event["replyTo"], null)] },
+    },
+  });
 const socket = liveKind("socket", receiver("Live actor"));
 const bill = actorKind("bill", receiver("Durable actor"));
 
@@ -96,17 +100,29 @@ const HELPERS: Readonly<Record<string, Helper>> = {
   machineAt: {
     state: inPromise((node, event) => machineAt(node, "shop.site").send(event)),
     outcome: "Node",
-    manual: ["With an answer", "machineAt"],
   },
   callLive: {
     state: invoking(callLive(socket), (args) => ({ id: "x", event: note(args) })),
     outcome: "Live actor",
-    manual: ["With an answer", "callLive"],
   },
   actors: {
     state: inPromise((node, event) => actors(node).of(bill).send("x", event)),
     outcome: "Durable actor",
-    manual: ["With an answer", "actors"],
+  },
+  askNode: {
+    state: invoking(ask("shop.site"), (args) => ({ event: note(args) })),
+    outcome: "Node",
+    manual: ["With an answer", "ask"],
+  },
+  askLive: {
+    state: invoking(ask(socket), (args) => ({ id: "x", event: note(args) })),
+    outcome: "Live actor",
+    manual: ["With an answer", "ask"],
+  },
+  askDurable: {
+    state: invoking(ask(bill), (args) => ({ id: "x", event: note(args) })),
+    outcome: "Durable actor",
+    manual: ["With an answer", "ask"],
   },
 };
 const NAMES = Object.keys(HELPERS);
