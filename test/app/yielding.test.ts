@@ -335,7 +335,9 @@ test("an event does not overtake a timer that has yielded", async () => {
   const kind = liveKind("lot", createMachine({ initial: "open", states }));
   await using app = await startApp(APP);
   const lots: LiveHandle[] = await Promise.all(IDS.map((id) => app.live.of(kind).start(id)));
-  await Promise.all(lots.map((lot) => lot.send({ type: "arm" })));
+  // Otherwise the timers could fall into two ticks, and the later ones would not have yielded yet.
+  const frozen = vi.spyOn(performance, "now").mockReturnValue(performance.now());
+  await Promise.all(lots.map((lot) => lot.send({ type: "arm" }))).finally(() => frozen.mockRestore());
   await Promise.all(IDS.map((id) => app.live.of(kind).until(id, "closed")));
   expect(bids).toBe(0);
 });
