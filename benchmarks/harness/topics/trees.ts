@@ -32,6 +32,10 @@ function ofService(label: string, reading: string): Figure {
   return compared(label, "this build", reading, { twin: "plain", "0.12.0": "other build" });
 }
 
+function ofAsk(label: string, reading: string): Figure {
+  return compared(label, "ask", `${reading}, CPU`, named("two events"));
+}
+
 export const TREES: Topic = {
   title: "Failure detection and large trees",
   benchmarks: [
@@ -61,7 +65,7 @@ export const TREES: Topic = {
       answer:
         "About two and a half times as much as its unsupervised twin on plain XState and nats.js while its connections stay. A flood of events costs about as much as the twin's, and a connection that comes and goes ten times as much.",
       method:
-        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. In a later phase, ten connections a second are replaced, each with its machine. All variants run at once, and CPU time includes the server's. An idle child's cost is a small difference of two readings, so noise can make it negative. In the parts `flood`, `large`, `fanout` and `levels`, the variants take turns, and one machine sends at full speed in chunks that its receivers confirm. Small events and those of 100 kB cross NATS to another process. The fan-out to 1,000 children and the round trip through six levels stay in one thread.",
+        "Two workers run 300 machines, which exchange 60 events a second with 15 machines at the root. In a later phase, ten connections a second are replaced, each with its machine. All variants run at once, and CPU time includes the server's. An idle child's cost is a small difference of two readings, so noise can make it negative. In the parts `flood`, `large`, `fanout` and `levels`, the variants take turns, and one machine sends at full speed in chunks that its receivers confirm. Small events and those of 100 kB cross NATS to another process. The fan-out to 1,000 children and the round trip through six levels stay in one thread. The part `asks` compares `ask` with a question and an answer that are sent as two events, with no timeout.",
       figures: [
         ofService("CPU of the service", "whole service, CPU"),
         ofService("An event", "an event, messages"),
@@ -72,6 +76,9 @@ export const TREES: Topic = {
         ofService("An event of 100 kB", "an event of 100 kB, CPU"),
         ofService("An event to one of 1,000 children", "an event to one of 1,000 children, CPU"),
         ofService("A round trip through six levels", "a round trip through six levels, CPU"),
+        ofAsk("An ask over NATS, one at a time", "a question, one at a time"),
+        ofAsk("The same with 100 at once", "a question, 100 at once"),
+        ofAsk("An ask within a thread", "a question within a thread"),
         ofService("A listed child's heap, without NATS", "a listed child, heap"),
       ],
     },
