@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, expect, it } from "vitest";
 import { type AnyEventObject, type AnyStateMachine, assign, createMachine, setup } from "xstate";
 import { actorKind, liveKind } from "../../src/app.js";
-import { ask, reply } from "../../src/index.js";
+import { ask, reply, sendToNode } from "../../src/index.js";
 import { testNode } from "../../src/testing/index.js";
 import { failureOf, RACES, tree } from "./generated-kit.js";
 
@@ -143,4 +143,19 @@ it.each([{}, { ...RACES, maxSteps: 20, outside: {} }])("lists the reply to a sam
   const report = await testNode(tree({ machine: ledger() }), options);
   expect(report.untaken).toEqual([]);
   expect(report.model?.unrepeated ?? 0).toBe(0);
+});
+
+it("settles after a reply to a listed child that its parent's restart has forgotten", async () => {
+  const input = { id: "1", event: { type: "book" }, timeoutMs: 2_000 };
+  const job = createMachine({ invoke: { src: ask("ledger"), input, onError: {} } } as never);
+  const runner = {
+    id: "runner",
+    machine: createMachine({ initial: "idle", states: { idle: { on: { run: "busy" } }, busy: {} } }),
+    machineOptions: { children: ({ value }: { value: string }) => (value === "busy" ? [{ id: "job" }] : []) },
+    supervision: { template: { machine: job } },
+  };
+  const machine = createMachine({ on: { order: { actions: sendToNode("runner", { type: "run" }) } } });
+  const actors = [{ kind: actorKind("ledger", ledger()), id: "1" }];
+  const test = testNode(tree({ machine, children: [runner] }), { ...RACES, events, actors, eventually: () => true });
+  expect(await failureOf(test)).toBe("");
 });

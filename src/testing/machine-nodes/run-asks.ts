@@ -71,6 +71,11 @@ export class RunAsks {
     return `${event.refusal?.[0] ?? "answer"} for ${this.#questionAt(event.to)}`;
   }
 
+  /** Whether the event is a reply for which no ask waits any more. */
+  isLateReply(event: AnyEventObject): boolean {
+    return isReply(event) && this.#hasEnded(event.to);
+  }
+
   #describeReply({ to, answer, refusal }: Reply): string {
     const question = `${this.#articleFor(to)} question ${this.#questionAt(to)}`;
     if (refusal !== undefined) return `${refusal[0]} for ${question}`;
@@ -78,8 +83,12 @@ export class RunAsks {
   }
 
   #articleFor(replyTo: string): string {
+    return this.#hasEnded(replyTo) ? "the abandoned" : "the";
+  }
+
+  #hasEnded(replyTo: string): boolean {
     const ask = this.#withId(addressOf(replyTo)?.askId);
-    return ask === undefined || isOpen(ask) ? "the" : "the abandoned";
+    return ask !== undefined && !isOpen(ask);
   }
 
   #questionAt(replyTo: string): string {
