@@ -235,7 +235,7 @@ test("backup and restore include the backlog, and reject a damaged or missing on
     for (const id of ["a", "b", "c"]) await app.tasks.create({ id, type: "print", input: id });
     // A task waits in the log until the root has written it to the table.
     await expect.poll(() => sql("select from queue.task_backlog")).toHaveLength(2);
-    expect(await cli(`backup ${file} --schema queue --log shop`)).toContain("holds the backlog of 2 tasks");
+    expect(await cli(`backup ${file} --schema queue --log queue`)).toContain("holds the backlog of 2 tasks");
     await app.tasks.pause("fax");
     for (const id of ["d", "e"]) await app.tasks.create({ id, type: "fax", limit: { key: "k", max: 1 } });
     expect(await cli("doctor --schema queue")).toMatch(/3 waiting, 2 limited.* 3 in the backlog/);
@@ -271,7 +271,7 @@ test("backup and restore include the records of ended tasks, and reject a missin
   await sql(`insert into ended.task_records values
     ('a', null, 'print', 'dead', 1, 3, '{gpu}', 5, 5, 6, 7, 'task', 'outcome'),
     ('b', null, 'print', 'running', 2, 1, null, 5, 5, 6, null, 'task', null)`);
-  expect(await cli(`backup ${file} --schema ended --log shop`)).toContain("ended.backup.tasks holds 1 ended tasks");
+  expect(await cli(`backup ${file} --schema ended --log ended`)).toContain("ended.backup.tasks holds 1 ended tasks");
   expect(await cli(`restore ${file} --schema again`)).toMatch(/^exit 0/);
   const read = (select: string): Promise<object[]> => queryOnce(server, select);
   expect(await read("table again.task_records")).toEqual(await read("select * from ended.task_records where id = 'a'"));

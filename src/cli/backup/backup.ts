@@ -177,9 +177,8 @@ async function withSource<Result>(
 ): Promise<Result> {
   const { dir, storage } = locationOf(flags);
   if (dir !== undefined) return work(await folderSource(dir, flags, wait));
+  if (storage !== undefined) return withStoredLogs(storage, { actors: flags.actors, usage: USAGE }, work);
   using operation = beginOperation("the backup", pickWait(wait), []);
-  if (storage !== undefined)
-    return await withStoredLogs(storage, { actors: flags.actors, usage: USAGE, operation }, work);
   const engine = engineOf(flags.engine, USAGE);
   await using transport = await openTransport(flags, USAGE);
   return await work(

@@ -1,10 +1,7 @@
 /** `backup` and `restore` with `--storage`: the logs in a PostgreSQL schema. */
 import { takeOverConfined } from "../../../machines/tasks/backlog/confined-tasks.js";
-import { catalogLog, DEFAULT_PREFIX } from "../../actors/state/log/names.js";
 import { backupLog } from "../../log/backup/backup.js";
 import type { BackupInfo } from "../../log/backup/format.js";
-import { replayLog } from "../../log/backup/image.js";
-import type { Operation } from "../../log/backup/progress.js";
 import type { RestoreHooks } from "../../log/backup/restore.js";
 import { postgresLog } from "../../log/postgres/postgres-log.js";
 import { CONNECTION_OPTIONS } from "../connection.js";
@@ -45,13 +42,12 @@ export function logLocationOf(flags: StorageFlags, engineFlags: readonly string[
 interface StoredLogsOptions {
   readonly actors: boolean | undefined;
   readonly usage: string;
-  readonly operation: Operation;
 }
 
 /** Runs `work` with the schema's logs, and creates no table. @throws UsageError, StateManagerError */
 export async function withStoredLogs<Result>(
   storage: Storage,
-  { actors = false, usage, operation }: StoredLogsOptions,
+  { actors = false, usage }: StoredLogsOptions,
   work: (source: Source) => Promise<Result>,
 ): Promise<Result> {
   if (actors && (await recordedName(storage, QUERY_TIMEOUT_MS)) !== null)
@@ -64,9 +60,8 @@ export async function withStoredLogs<Result>(
     },
     defaultLog: () => applicationName(storage, {}, QUERY_TIMEOUT_MS),
     howToSaveMore: async () => {
-      if ((await recordedName(storage, QUERY_TIMEOUT_MS)) !== null) return "the actors and workflow runs; use pg_dump";
-      const { place } = await replayLog(log, catalogLog(DEFAULT_PREFIX), operation);
-      return place.index > 0 ? "the durable actors; use pg_dump" : null;
+      await applicationName(storage, {}, QUERY_TIMEOUT_MS);
+      return "the actors and workflow runs; use pg_dump";
     },
   });
 }
