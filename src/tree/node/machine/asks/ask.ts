@@ -42,7 +42,7 @@ type ReceiverFor<To> = To extends string
     ? { readonly id: string; readonly create?: Creation<InputFrom<Machine>> }
     : { readonly id: string; readonly create?: undefined };
 
-type InputFor<To, Type> = ReceiverFor<To> & {
+type InputOfAsk<To, Type> = ReceiverFor<To> & {
   /** The question, without its `replyTo`. */
   readonly event: OfType<QuestionFor<To>, Type>;
   /** How long to wait for the reply, in milliseconds. @default the node's `commandTimeoutMs` */
@@ -67,7 +67,7 @@ type OutputFor<To, Type> = string extends Type ? unknown : AnswerTo<EventOf<To>,
 export function ask<To extends Target, const Type extends TypeOf<QuestionFor<To>> = TypeOf<QuestionFor<To>>>(
   to: To,
   type?: Type,
-): PromiseActorLogic<OutputFor<To, Type>, InputFor<To, Type>> {
+): PromiseActorLogic<OutputFor<To, Type>, InputOfAsk<To, Type>> {
   const isKind = typeof propertyOf(to, "name") === "string" && propertyOf(to, "settings") !== undefined;
   if (typeof to !== "string" && typeof to !== "function" && !isKind)
     throw new InvalidOptionError("to", to, "a node's address, a function that returns one, or a kind");
