@@ -1,6 +1,11 @@
 /** The order of the steps in the machines' sequence diagram, and its bounds. */
 import { expect, test } from "vitest";
-import { clockErrorMs, clockOffsets, inOrder } from "../../../src/operations/observe/machine-sequence/order.js";
+import {
+  clockErrorMs,
+  clockOffsets,
+  inOrder,
+  inOrderOfWhole,
+} from "../../../src/operations/observe/machine-sequence/order.js";
 import {
   chooseColumns,
   type History,
@@ -23,6 +28,17 @@ test("machines that answer each other within one millisecond keep the order of c
   ]) {
     expect(inOrder(histories).map(({ event }) => event)).toEqual(["1", "2", "3", "4", "5"]);
   }
+});
+
+test("a step that is not shown still tells which machine has begun", () => {
+  const kitchen = [step("kitchen", "(start)", "", 1), step("kitchen", "cook", "waiter", 5)];
+  const waiter = [step("waiter", "order", "", 5), step("waiter", "accepted", "kitchen", 5)];
+  const isWanted = ({ event }: { event: string }) => event !== "order";
+  const eventsOf = (shown: typeof kitchen) =>
+    inOrderOfWhole(shown.filter(isWanted), [kitchen, waiter], { isWanted }).map(({ event }) => event);
+  expect(inOrder([kitchen, waiter.filter(isWanted)]).at(-1)?.event).toBe("cook");
+  expect(eventsOf([...kitchen, ...waiter])).toEqual(["(start)", "cook", "accepted"]);
+  expect(eventsOf([...kitchen.slice(1), ...waiter])).toEqual(["cook", "accepted"]);
 });
 
 test("an effect follows its cause, although the correction of its clock is a little wrong", () => {

@@ -73,6 +73,21 @@ export function inOrder<Step extends OrderedStep>(
   }
 }
 
+/**
+ * Orders the latest wanted steps of each machine as its whole history does. A step that is not shown can be the only sign
+ * of which machine has begun an exchange.
+ */
+export function inOrderOfWhole<Step extends OrderedStep>(
+  shown: readonly Step[],
+  whole: readonly (readonly Step[])[],
+  { isWanted, doubtMs }: { readonly isWanted: (step: Step) => boolean; readonly doubtMs?: Doubt },
+): Step[] {
+  const stacks = new Map(shown.map(({ to }) => [to, [] as Step[]]));
+  for (const step of shown) stacks.get(step.to)?.push(step);
+  const latestFirst = inOrder(whole, doubtMs).filter(isWanted).toReversed();
+  return latestFirst.flatMap(({ to }) => stacks.get(to)?.pop() ?? []).toReversed();
+}
+
 /** If machines answer each other, each waits for another. Then the one whose sender has stepped last goes first. */
 function firstOf<Step extends OrderedStep>(
   heads: readonly Step[],

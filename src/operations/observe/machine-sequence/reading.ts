@@ -4,7 +4,7 @@ import { param } from "../params.js";
 import { reading, type Source } from "../source.js";
 import { type Candidates, findCandidates } from "./candidates.js";
 import { readHistory, unreadHistory } from "./histories.js";
-import { clockErrorMs, clockOffsets, inOrder } from "./order.js";
+import { clockErrorMs, clockOffsets, inOrderOfWhole } from "./order.js";
 import {
   chooseColumns,
   filtered,
@@ -100,8 +100,9 @@ function sequenceOf(
   const concernsScope = ({ to, from, isFromMachine }: MachineStep): boolean =>
     isInScope(scope, to) || (isFromMachine && isInScope(scope, from));
   const isWanted = (step: MachineStep): boolean => concernsScope(step) && (!onlyProblems || isProblem(step));
-  const wanted = histories
-    .map((history) => filtered(corrected(history, offsetsByName.get(history.name) ?? 0), isWanted))
+  const whole = histories.map((history) => corrected(history, offsetsByName.get(history.name) ?? 0));
+  const wanted = whole
+    .map((history) => filtered(history, isWanted))
     .filter((history) => history.steps.length > 0 || isMissed(scope, history));
   const gone = new Set(histories.filter(({ isGone }) => isGone).map(({ name }) => name));
   const names = chooseColumns(wanted, scope, gone).toSorted(byPlace);
@@ -117,9 +118,10 @@ function sequenceOf(
   };
   return {
     columns: names.map(columnOf),
-    steps: inOrder(
-      shown.map(({ steps }) => steps),
-      doubtMs,
+    steps: inOrderOfWhole(
+      shown.flatMap(({ steps }) => steps),
+      whole.filter(({ name }) => names.includes(name)).map(({ steps }) => steps),
+      { isWanted, doubtMs },
     ),
     machinesLeftOut: involved.size - names.length,
     unreadElsewhere: unread.length - unreadInScope.length,
