@@ -121,6 +121,8 @@ describe("snapshots", () => {
     const client = connect(chatGateway(app), "ann");
     const ref = client.ref("chat", "ann/reborn", CREATE);
     await ref.request({ type: "note", value: "old" });
+    // The page uses the reference. Reads in its first 100 ms would not show that, and `create` would then count anew.
+    await ref.ready;
     await app.actors.of(chat).delete("ann/reborn");
     await eventually(() => expect(ref.getSnapshot().error?.code).toBe("ACTOR_NOT_FOUND"));
     await client.ref("chat", "ann/forces-a-reconnect", CREATE).ready;
