@@ -121,7 +121,7 @@ describe("snapshots", () => {
     const client = connect(chatGateway(app), "ann");
     const ref = client.ref("chat", "ann/reborn", CREATE);
     await ref.request({ type: "note", value: "old" });
-    // The page uses the reference. Reads in its first 100 ms would not show that, and `create` would then count anew.
+    // This marks the reference as used. For an unused one, a later `create` would create the actor again.
     await ref.ready;
     await app.actors.of(chat).delete("ann/reborn");
     await eventually(() => expect(ref.getSnapshot().error?.code).toBe("ACTOR_NOT_FOUND"));
