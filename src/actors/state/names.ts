@@ -1,15 +1,6 @@
-/** The rules for ids and other names that every engine can store, and the order in which ids are listed. */
+/** The rules for shards, and the order in which ids are listed. */
 import { InvalidOptionError } from "../../base/errors.js";
 import type { WakeTime } from "./state.js";
-
-/** Two such names fit into one entry of a PostgreSQL index. */
-export const NAME_BYTES_MAX = 1_024;
-
-/** Whether a string can be an id, a key or a queue's name: 1 to 1,024 bytes of UTF-8, without NUL or lone surrogates. */
-export function isStorableName(name: unknown): name is string {
-  if (typeof name !== "string" || name === "" || name.includes("\0") || !name.isWellFormed()) return false;
-  return name.length * 3 <= NAME_BYTES_MAX || Buffer.byteLength(name) <= NAME_BYTES_MAX;
-}
 
 /** Orders ids by code point, as PostgreSQL's collation "C" does. Use it to merge the pages of several hosts. */
 export function compareIds(left: string, right: string): number {

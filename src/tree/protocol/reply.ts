@@ -5,6 +5,7 @@
  * A `replyTo` is `ask:ID:PATH` for a node's machine and for plain code, `ask:ID:PATH:KIND/ID` for a live actor on that node,
  * and `ask:ID::KIND/ID` for a durable actor. The id cannot be guessed, so it is the only permission that a reply needs.
  */
+import { isStorableName } from "../../base/actor-names.js";
 import { MachineError } from "../../base/errors.js";
 import { propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { isPath } from "./path.js";
@@ -17,7 +18,6 @@ export const REPLY = "xstate.reply";
 export const REPLY_TO_PREFIX = "ask:";
 
 const REPLY_TO = /^ask:([\w-]{1,36}):([\w.-]*)(?::([A-Za-z][\w-]{0,31})\/([^\0]+))?$/;
-const ACTOR_ID_BYTES_MAX = 1_024;
 const WHY_LENGTH_MAX = 500;
 const TYPE_LENGTH_MAX = 100;
 
@@ -59,13 +59,8 @@ export function addressOf(replyTo: unknown): ReplyAddress | null {
   if (match === null) return null;
   const [, askId = "", path = "", kind, id = ""] = match;
   if (kind === undefined) return isPath(path) ? { askId, path } : null;
-  const isValid = (path === "" || isPath(path)) && isActorId(id);
+  const isValid = (path === "" || isPath(path)) && isStorableName(id);
   return isValid ? { askId, path, actor: { kind, id } } : null;
-}
-
-export function isActorId(id: unknown): id is string {
-  if (typeof id !== "string" || id === "" || id.includes("\0") || !id.isWellFormed()) return false;
-  return Buffer.byteLength(id) <= ACTOR_ID_BYTES_MAX;
 }
 
 /** Returns undefined for an event that is no question, also if it has a `replyTo` of the user's own. */

@@ -1,6 +1,7 @@
 /** What every engine of the actors' storage must do. Each test uses a kind of its own. */
 import { expect, it, onTestFinished } from "vitest";
-import { compareIds, NAME_BYTES_MAX } from "../../../src/actors/state/names.js";
+import { NAME_BYTES_MAX } from "../../../src/base/actor-names.js";
+import { compareIds } from "../../../src/actors/state/names.js";
 import type { ActorFilter, ActorState, KindStore, ShardStore } from "../../../src/actors/state/state.js";
 import { conformsToHistory } from "./history-conformance.js";
 import { actor, bytes, COMMITTED, deadLetter, FENCED, idsOf, message } from "./samples.js";

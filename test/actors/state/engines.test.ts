@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { logActors } from "../../../src/actors/state/log/log-actors.js";
 import { actorLogNames } from "../../../src/actors/state/log/names.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
-import { isStorableName } from "../../../src/actors/state/names.js";
+import { isStorableName } from "../../../src/base/actor-names.js";
 import { elect, type Log, memoryLog } from "../../../src/index.js";
 import { conformsToActorState } from "./conformance.js";
 import { actor, COMMITTED, FENCED, idsOf } from "./samples.js";

@@ -6,7 +6,7 @@
  */
 import { InvalidOptionError } from "../../../base/errors.js";
 import { isBytes } from "../../../base/realms.js";
-import { isStorableName } from "../../state/names.js";
+import { isStorableName } from "../../../base/actor-names.js";
 import { POSTS_SOURCE } from "../../state/posts.js";
 import { unavailable } from "../calls.js";
 import type { Committer } from "../steps/committer.js";

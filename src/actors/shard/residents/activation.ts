@@ -15,7 +15,7 @@ import { type ActorPath, type DecodedSnapshot, decodeSnapshot } from "../../stat
 import { StepFailure } from "../../statechart/step-failure.js";
 import type { Stored, StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
-import { isStorableName, NAME_BYTES_MAX } from "../../state/names.js";
+import { isStorableName, NAME_BYTES_MAX } from "../../../base/actor-names.js";
 import type { IndexValue, StoredActor } from "../../state/state.js";
 import { type ActorRecord, isReadableFormat } from "../steps/record.js";
 

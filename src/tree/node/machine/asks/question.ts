@@ -1,9 +1,9 @@
 /** Checks the input of an ask, and sends its question as `sendToNode` or `sendToActor` would. */
 import type { AnyEventObject } from "xstate";
+import { isKindName, isStorableName } from "../../../../base/actor-names.js";
 import { InvalidOptionError } from "../../../../base/errors.js";
 import { propertyOf, textOf } from "../../../../base/mishaps.js";
 import { delay, known, record } from "../../../../base/option-checks.js";
-import { isActorId } from "../../../protocol/reply.js";
 import type { AskInput } from "../../../statechart/ask-snapshot.js";
 import { surroundingsOf } from "../../../statechart/host.js";
 import { requireHost } from "../../../statechart/logic.js";
@@ -19,8 +19,6 @@ import { outwardPort } from "../events/sending.js";
 
 export type AskTarget = string | ((id: string) => string) | { readonly name: string };
 
-const KIND_NAME = /^[A-Za-z][\w-]{0,31}$/;
-
 /** @throws InvalidOptionError */
 export function checkAskInput(to: AskTarget, type: string | undefined, input: AskInput): void {
   if (eventProblem(input) === null)
@@ -33,9 +31,9 @@ export function checkAskInput(to: AskTarget, type: string | undefined, input: As
     throw new InvalidOptionError("input.event.type", event.type, `"${type}"`);
   if (timeoutMs !== undefined) delay("input.timeoutMs", timeoutMs);
   const needsId = typeof to !== "string" || id !== undefined;
-  if (needsId && !isActorId(id))
+  if (needsId && !isStorableName(id))
     throw new InvalidOptionError("input.id", id, "a string of 1 to 1024 bytes without NUL");
-  if (typeof to === "string" && needsId && !KIND_NAME.test(to))
+  if (typeof to === "string" && needsId && !isKindName(to))
     throw new InvalidOptionError("input.id", id, `left out, because ${to} is a node and no kind`);
   if (create === undefined) return;
   if (!mayBeDurable(to, id))
