@@ -21,7 +21,7 @@ import { jsonBodyOf, parsed, queryOf, secure, sendError, sendJson } from "./http
 import { listen, type Listening, type ListenOptions } from "./listen.js";
 import type { DashboardOptions } from "./options.js";
 import { TreeFeed } from "./tree-feed.js";
-import { PULSE_MS, type StreamEvent } from "./wire.js";
+import { PULSE_MS, type StreamEvent, type Viewer } from "./wire.js";
 
 /** A request handler for `node:http` and Express. It answers every request that it is given, and never throws. */
 export interface Dashboard extends Disposable {
@@ -102,6 +102,7 @@ class Routes {
     this.closing.signal.throwIfAborted();
     if (visitor === null) return file === undefined ? sendPage(response) : sendFile(file, response);
     if (act !== undefined) return sendJson(response, await this.#act(act as ActionName, request, visitor));
+    if (read === "viewer") return sendJson(response, viewerOf(visitor));
     if (read === undefined) return this.#counted(() => this.#follow(response, visitor));
     return sendJson(
       response,
@@ -122,14 +123,18 @@ class Routes {
     return stream().finally(() => (this.#streams -= 1));
   }
 
-  async #follow(response: ServerResponse, { who, allowActions: actions }: Visitor): Promise<void> {
+  async #follow(response: ServerResponse, visitor: Visitor): Promise<void> {
     const sink = new EventSink(response);
     const send = (event: StreamEvent): Promise<void> => sink.send(event);
     const cut = (): void => void (sink.closed.aborted || response.destroy());
     using _ = { [Symbol.dispose]: onAbort(this.closing.signal, cut) };
     this.#keepAdmitting(response.req, sink.closed).catch(cut);
     untilServerCloses(response.req, sink.closed).then(cut, cut);
-    const session = { root: this.#observer.source.root, who, actions, chart: statechartOf(coordinationMachine) };
+    const session = {
+      ...viewerOf(visitor),
+      root: this.#observer.source.root,
+      chart: statechartOf(coordinationMachine),
+    };
     try {
       await send({ kind: "session", session });
       for await (const event of this.#feed.events(sink.closed)) await send(event);
@@ -143,6 +148,10 @@ class Routes {
   async #keepAdmitting(request: IncomingMessage, signal: AbortSignal): Promise<void> {
     for await (const _ of every(PULSE_MS, null, { signal })) await this.admission.admit(request);
   }
+}
+
+function viewerOf({ who, allowActions: actions, payloads }: Visitor): Viewer {
+  return { who, actions, payloads };
 }
 
 /** Polls, because a server emits no event when its `close` is called. Rejects when the signal aborts. */

@@ -1,5 +1,6 @@
 /** What the handler and its page say to each other. Both come from one build, so this is no public protocol. */
 import type { Statechart } from "../../../machines/state/statechart.js";
+import type { PayloadPolicy } from "../observe/payloads.js";
 import type { RowPatch } from "./row-patches.js";
 
 /** Not `Authorization`, which a proxy may need; not a cookie, which every other port of the host would get, too. */
@@ -8,11 +9,16 @@ export const TOKEN_HEADER = "x-dashboard-token";
 /** A stream says something at least this often, so that silence means a broken connection. */
 export const PULSE_MS = 3_000;
 
-export interface Session {
-  readonly root: string;
+/** The person in front of the page. `?read=viewer` answers with it. */
+export interface Viewer {
   readonly who: string;
   /** Those that this person may use. */
   readonly actions: readonly string[];
+  readonly payloads: PayloadPolicy;
+}
+
+export interface Session extends Viewer {
+  readonly root: string;
   /** The statechart that every node runs. */
   readonly chart: Statechart;
 }

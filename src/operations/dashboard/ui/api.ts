@@ -1,22 +1,12 @@
 /** Requests to the handler, which is at the page's own address. */
-import { effect, signal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import type { ActionName, ActionParams, Done, Read, ReadingName, ReadingParams } from "../../observe/model.js";
 import { TOKEN_HEADER } from "../wire.js";
-import { route, setQuery } from "./router.js";
-import { stored } from "./stored.js";
+import { judgeToken, token } from "./token.js";
 
 /** When a reading that has not come makes the last one stale. */
 const OVERDUE_MS = 4_000;
-
-export const token = stored("token");
-// The token leaves the address bar, so that links can be shared and screens shown.
-effect(() => {
-  const given = route.value.query["token"];
-  if (given === undefined) return;
-  token.value = given;
-  setQuery({ token: "" });
-});
 
 /** A hidden tab asks for nothing. */
 export const isVisible = signal(!document.hidden);
@@ -33,15 +23,23 @@ export interface Failure {
   readonly status?: number;
 }
 
+/** Whether the server does not let this browser in. */
+export function isLockout(failure: Failure | null): boolean {
+  return failure?.status === 401 || failure?.status === 403;
+}
+
 /** @throws Failure */
 export async function request(query: Readonly<Record<string, string>>, init: RequestInit): Promise<Response> {
-  const headers = { [TOKEN_HEADER]: token.peek(), "content-type": "application/json" };
+  const sent = token.peek();
+  const headers = { [TOKEN_HEADER]: sent, "content-type": "application/json" };
   const url = `${location.origin}${location.pathname}?${new URLSearchParams(query)}`;
   const response = await fetch(url, { ...init, headers }).catch(() => {
     throw new Error("the dashboard's server cannot be reached");
   });
+  judgeToken(sent, response);
   if (response.ok) return response;
   const { status } = response;
+  if (status === 401 && token.peek() !== sent) return request(query, init);
   const body = (await response.json().catch(() => null)) as { error?: Failure } | null;
   throw Object.assign(new Error(`the server answered with status ${status}`), body?.error, { status });
 }

@@ -3,7 +3,7 @@ import "./theme.css";
 import "./parts/parts.css";
 import { render } from "preact";
 import { useErrorBoundary } from "preact/hooks";
-import { token, useReading } from "./api.js";
+import { isLockout, useReading } from "./api.js";
 import { time } from "./format.js";
 import { onKey, showKeys, switchTheme } from "./keys.js";
 import { dialog } from "./parts/controls.js";
@@ -18,7 +18,8 @@ import {
   SCREENS,
   treeMenu,
 } from "./screens.js";
-import { failure, liveAtMs, session, whyStale } from "./stream.js";
+import { failure, liveAtMs, rightsChanges, session, whyStale } from "./stream.js";
+import { offerToken } from "./token.js";
 import { lacksServices, replicaPool, tree } from "./tree.js";
 
 const LOGO = document.querySelector<HTMLLinkElement>("[rel=icon]")?.href;
@@ -99,9 +100,9 @@ function Presence() {
 
 function Main() {
   const { screen, id } = route.value;
-  if (failure.value?.status === 401 || failure.value?.status === 403) return <Locked />;
+  if (isLockout(failure.value)) return <Locked />;
   return (
-    <main key={href(screen, id)} class={whyStale.value && "stale"} tabIndex={0}>
+    <main key={`${rightsChanges.value} ${href(screen, id)}`} class={whyStale.value && "stale"} tabIndex={0}>
       {whyStale.value ? <Stale /> : null}
       <Screen />
       {dialog.value}
@@ -133,16 +134,15 @@ function Locked() {
       {failure.value?.status === 401 && (
         <label class="row">
           Or paste the token
-          <input
-            type="password"
-            onInput={({ currentTarget }) => (token.value = currentTarget.value.replaceAll(/[^!-~]/g, ""))}
-          />
+          <input type="password" onInput={({ currentTarget }) => offerToken(currentTarget.value)} />
         </label>
       )}
     </main>
   );
 }
 
+// An open dialog may hold an action or data that the viewer has lost.
+rightsChanges.subscribe(() => (dialog.value = null));
 addEventListener("keydown", onKey);
 render(
   <>

@@ -1,6 +1,6 @@
 /** The page of `fractal-tree inspect`: it hands the server's events to the inspector in its frame, and to no other origin. */
 import type { InspectionNews } from "../inspector/inspection.js";
-import { type Failure, request } from "./api.js";
+import { type Failure, isLockout, request } from "./api.js";
 import { eventsOf } from "./events.js";
 import "./theme.css";
 import "./inspector.css";
@@ -36,8 +36,9 @@ async function follow(origin: string, signal: AbortSignal): Promise<void> {
   }
 }
 
-function retry({ message }: Failure): void {
-  say(`Not live: ${message}`);
+function retry(failure: Failure): void {
+  if (isLockout(failure)) frame.src = "about:blank";
+  say(`Not live: ${failure.message}`);
   setTimeout(() => void load().catch(retry), RETRY_MS);
 }
 

@@ -1,11 +1,13 @@
 /** The page's one stream. It is read by `fetch`, since `EventSource` can neither send the token nor say why it was refused. */
 import { batch, computed, effect, signal } from "@preact/signals";
-import { PULSE_MS, type Session, type StreamEvent } from "../wire.js";
-import { type Failure, isVisible, repeat, request, token } from "./api.js";
+import { PULSE_MS, type Session, type StreamEvent, type Viewer } from "../wire.js";
+import { type Failure, isLockout, isVisible, repeat, request } from "./api.js";
 import { eventsOf } from "./events.js";
-import { takeRows, tree } from "./tree.js";
+import { token } from "./token.js";
+import { forgetRows, takeRows, tree } from "./tree.js";
 
 const RETRY_MS = 1_000;
+const VIEWER_PAUSE_MS = 1_000;
 const SILENCE_MS = 3 * PULSE_MS;
 
 export const session = signal<Session | null>(null);
@@ -18,6 +20,9 @@ export const whyStale = computed(() => failure.value?.message || outage.value ||
 /** When the tree was last known to be live. */
 export const liveAtMs = signal(0);
 
+/** Counts the changes of the viewer's rights. What was drawn before a change must go. */
+export const rightsChanges = signal(0);
+
 effect(() => {
   const left = new AbortController();
   void token.value; // a new token is tried at once
@@ -28,8 +33,10 @@ effect(() => {
 async function follow(left: AbortSignal): Promise<void> {
   const over = new AbortController();
   let timer = setTimeout(() => over.abort(), SILENCE_MS);
+  const until = AbortSignal.any([left, over.signal]);
   try {
-    const response = await request({ follow: "tree" }, { signal: AbortSignal.any([left, over.signal]) });
+    const response = await request({ follow: "tree" }, { signal: until });
+    void repeat(() => checkViewer(over, until), VIEWER_PAUSE_MS, until);
     for await (const events of eventsOf<StreamEvent>(response)) {
       clearTimeout(timer);
       timer = setTimeout(() => over.abort(), SILENCE_MS);
@@ -37,16 +44,52 @@ async function follow(left: AbortSignal): Promise<void> {
       if (whyStale.peek() === "" && tree.peek().top) liveAtMs.value = Date.now();
     }
   } catch (error) {
-    if (!left.aborted) failure.value = error as Failure;
+    const reason = over.signal.reason as Failure | null;
+    if (!left.aborted) fail(isLockout(reason) ? (reason as Failure) : (error as Failure));
   }
   over.abort();
+}
+
+/** A stream keeps the cookies that opened it, so only a new request shows who is signed in now. A lockout ends the stream. */
+async function checkViewer(stream: AbortController, until: AbortSignal): Promise<void> {
+  try {
+    const viewer = (await (await request({ read: "viewer" }, { signal: until })).json()) as Viewer;
+    const known = session.peek();
+    if (known !== null && !until.aborted) takeSession({ ...known, ...viewer });
+  } catch (error) {
+    if (isLockout(error as Failure)) stream.abort(error);
+  }
+}
+
+function fail(error: Failure): void {
+  batch(() => {
+    failure.value = error;
+    if (!isLockout(error)) return;
+    takeSession(null);
+    forgetRows();
+    liveAtMs.value = 0;
+  });
+}
+
+function takeSession(next: Session | null): void {
+  const known = session.peek();
+  const hasSameRights = rightsOf(known) === rightsOf(next);
+  if (hasSameRights && known?.who === next?.who && known?.chart === next?.chart) return;
+  batch(() => {
+    session.value = next;
+    if (known !== null && !hasSameRights) rightsChanges.value += 1;
+  });
+}
+
+function rightsOf(viewer: Viewer | null): string {
+  return JSON.stringify([viewer?.actions, viewer?.payloads]);
 }
 
 function take(event: StreamEvent): void {
   if (event.kind === "problem") throw new Error(event.message);
   if (event.kind === "outage") outage.value = event.why;
   else if (event.kind === "session") {
-    session.value = event.session;
+    takeSession(event.session);
     outage.value = "";
   } else {
     takeRows(event);

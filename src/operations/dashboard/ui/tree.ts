@@ -46,6 +46,11 @@ export function takeRows({ isFirst, changed, removed }: RowsEvent): void {
   tree.value = { entries, top };
 }
 
+export function forgetRows(): void {
+  entries.clear();
+  tree.value = { entries };
+}
+
 /** The rows below a node that does not answer are old. If that is the root, the whole page says that it is stale. */
 function show(entry: Entry, whyUnknown: string): void {
   const { told, parentPath, children } = entry;
