@@ -1,11 +1,10 @@
-/** The order of the steps in the machines' sequence diagram, and its bounds. */
+/** The order of the steps in the sequence diagram and the inspector, and the diagram's bounds. */
 import { expect, test } from "vitest";
-import {
-  clockErrorMs,
-  clockOffsets,
-  inOrder,
-  inOrderOfWhole,
-} from "../../../src/operations/observe/machine-sequence/order.js";
+import { messagesInOrder } from "../../../src/operations/dashboard/inspector/messages.js";
+import type { OffsetRange } from "../../../src/operations/observe/machine-sequence/clocks.js";
+import { Timeline } from "../../../src/operations/observe/machine-sequence/order.js";
+import { inOrderOfWhole, onCommonClock } from "../../../src/operations/observe/machine-sequence/ordered-steps.js";
+import type { SequenceEvent } from "../../../src/operations/observe/sequence.js";
 import {
   chooseColumns,
   type History,
@@ -15,6 +14,15 @@ import {
 
 function step(to: string, event: string, from = "", atMs = 0): MachineStep {
   return { to, event, from, isFromMachine: from !== "", atMs, state: "", missingBefore: 0 };
+}
+
+function historyOf(steps: readonly MachineStep[], offset: OffsetRange | null = null): History {
+  return { name: steps[0]?.to ?? "", type: "node", status: "active", state: "", problem: "", offset, steps };
+}
+
+function inOrder(histories: readonly (readonly MachineStep[])[], offsets: readonly OffsetRange[] = []): MachineStep[] {
+  const whole = onCommonClock(histories.map((steps, place) => historyOf(steps, offsets[place])));
+  return inOrderOfWhole(whole, whole, () => true);
 }
 
 test("machines that answer each other within one millisecond keep the order of cause and effect", () => {
@@ -34,21 +42,26 @@ test("a step that is not shown still tells which machine has begun", () => {
   const kitchen = [step("kitchen", "(start)", "", 1), step("kitchen", "cook", "waiter", 5)];
   const waiter = [step("waiter", "order", "", 5), step("waiter", "accepted", "kitchen", 5)];
   const isWanted = ({ event }: { event: string }) => event !== "order";
-  const eventsOf = (shown: typeof kitchen) =>
-    inOrderOfWhole(shown.filter(isWanted), [kitchen, waiter], { isWanted }).map(({ event }) => event);
+  const whole = onCommonClock([historyOf(kitchen), historyOf(waiter)]);
+  const eventsOf = (...shown: (typeof kitchen)[]) => {
+    const histories = shown.map((steps) => historyOf(steps.filter(isWanted)));
+    return inOrderOfWhole(histories, whole, isWanted).map(({ event }) => event);
+  };
   expect(inOrder([kitchen, waiter.filter(isWanted)]).at(-1)?.event).toBe("cook");
-  expect(eventsOf([...kitchen, ...waiter])).toEqual(["(start)", "cook", "accepted"]);
-  expect(eventsOf([...kitchen.slice(1), ...waiter])).toEqual(["cook", "accepted"]);
+  expect(eventsOf(kitchen, waiter)).toEqual(["(start)", "cook", "accepted"]);
+  expect(eventsOf(kitchen.slice(1), waiter)).toEqual(["cook", "accepted"]);
 });
 
 test("an effect follows its cause, although the correction of its clock is a little wrong", () => {
   const histories = [
-    [step("late", "add", "bell", 97)],
+    [step("late", "add", "bell", 1_097)],
     [step("bell", "ring", "", 100)],
     [step("other", "tick", "", 99)],
   ];
-  const eventsWith = (doubtMs: number) => inOrder(histories, () => doubtMs).map(({ event }) => event);
-  expect(eventsWith(clockErrorMs({ minMs: 0, maxMs: 6 }))).toEqual(["ring", "add", "tick"]);
+  const exact = { minMs: 0, maxMs: 0 };
+  const eventsWith = (errorMs: number) =>
+    inOrder(histories, [{ minMs: 1_000 - errorMs, maxMs: 1_000 + errorMs }, exact, exact]).map(({ event }) => event);
+  expect(eventsWith(3)).toEqual(["ring", "add", "tick"]);
   expect(eventsWith(2)).toEqual(["add", "tick", "ring"]);
 });
 
@@ -59,13 +72,43 @@ test("a machine's own order outlasts a clock that is set back", () => {
 
 test("only a clock that differs from the others by more than a round trip is corrected", () => {
   const leads = [{ minMs: 5_098, maxMs: 5_102 }, { minMs: 95, maxMs: 103 }, null, { minMs: 97, maxMs: 140 }];
-  expect(clockOffsets(leads)).toEqual([5_000, 0, 0, 0]);
+  const corrected = onCommonClock(leads.map((offset) => historyOf([], offset)));
+  expect(corrected.map(({ estimate }) => estimate.offsetMs)).toEqual([5_000, 0, 0, 0]);
+});
+
+test("a slow answer counts for the clock of most machines, although it also fits the reader's", () => {
+  const leads = [
+    { minMs: -5, maxMs: 40 },
+    { minMs: 18, maxMs: 22 },
+  ];
+  const corrected = onCommonClock(leads.map((offset) => historyOf([], offset)));
+  expect(corrected.map(({ estimate }) => estimate.offsetMs)).toEqual([0, 0]);
+});
+
+test("a step waits for the round that may bring its cause", () => {
+  const timeline = new Timeline<{ atMs: number; errorMs: number; clock: object; cause: string | null }>();
+  const effect = { atMs: 99, errorMs: 3, clock: {}, cause: "bell" };
+  const cause = { atMs: 100, errorMs: 0, clock: {}, cause: null };
+  timeline.add("late", [effect]);
+  expect(timeline.take(100)).toEqual([]);
+  timeline.add("bell", [cause]);
+  expect(timeline.take(200)).toEqual([cause, effect]);
+});
+
+test("no message arrives before it was sent, whatever the nodes' clocks say", () => {
+  const message = (from: string, to: string, seq: number, atMs: number) =>
+    ({ from, to, kind: "command", seq, atMs }) as SequenceEvent;
+  const byNode = new Map([
+    ["b", [message("a", "b", 2, 10), message("b", "a", 3, 11)]],
+    ["a", [message("a", "c", 1, 5_000), message("a", "b", 2, 5_001), message("b", "a", 3, 5_002)]],
+  ]);
+  expect(messagesInOrder(byNode).map(({ path, event }) => path + event.seq)).toEqual(["a1", "a2", "b2", "b3", "a3"]);
 });
 
 test("a busy machine does not push out the steps of a quiet one, and its own are counted", () => {
   const history = (name: string, length: number): History => {
     const steps = Array.from({ length }, () => step(name, "ping"));
-    return { name, type: "node", status: "active", state: "", problem: "", clockLead: null, steps };
+    return { name, type: "node", status: "active", state: "", problem: "", offset: null, steps };
   };
   const [busy, quiet] = shortened([history("busy", 1_000), history("quiet", 10)]);
   expect([busy?.steps.length, busy?.steps[0]?.missingBefore, quiet?.steps.length]).toEqual([490, 510, 10]);
@@ -74,7 +117,7 @@ test("a busy machine does not push out the steps of a quiet one, and its own are
 test("senders that have ended leave their columns to machines that run, unless their event was ignored", () => {
   const fromMachine = (from: string) => ({ ...step("hub", "done", from), isFromMachine: true });
   const history = (name: string, steps: History["steps"]): History => {
-    return { name, type: "node", status: "active", state: "", problem: "", clockLead: null, steps };
+    return { name, type: "node", status: "active", state: "", problem: "", offset: null, steps };
   };
   const gone = Array.from({ length: 8 }, (_, n) => `job${n}`);
   const hub = history("hub", [

@@ -3,7 +3,7 @@ import type { StateValue } from "xstate";
 import type { MachineChart } from "../../../tree/statechart/describe.js";
 import type { StepRecord } from "../../../tree/statechart/step-record.js";
 import { disclose, payload, type PayloadPolicy } from "../../observe/payloads.js";
-import type { OffsetRange } from "./clocks.js";
+import type { OffsetRange } from "../../observe/machine-sequence/clocks.js";
 
 export const LIVE_PREFIX = "live:";
 export const DURABLE_PREFIX = "actor:";

@@ -9,7 +9,7 @@ import type { DetailQuestion, MachineDetail, StepCursor } from "../../../tree/no
 import type { InnerMachine, StepRecord } from "../../../tree/statechart/step-record.js";
 import { crashedRunsOf } from "../../observe/crashes.js";
 import { disclose, type PayloadPolicy } from "../../observe/payloads.js";
-import { narrowed, type OffsetRange, offsetRange } from "./clocks.js";
+import { narrowed, type OffsetRange, offsetRange } from "../../observe/machine-sequence/clocks.js";
 import {
   allowedValue,
   type FailedReading,

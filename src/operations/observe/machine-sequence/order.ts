@@ -1,108 +1,113 @@
 /**
- * Puts the steps of several machines into one order. Their times alone would show effects before their causes: the clocks
- * of processes differ, and an event can pass several machines within one millisecond.
+ * Puts the steps of several machines into one order, for the sequence diagram and the inspector. Their times alone would show
+ * effects before their causes: clocks are corrected only roughly, and an event can pass several machines within a millisecond.
+ *
+ * ORD1. Each machine's own order is kept.
+ * ORD2. A step waits until all machines have been read after it happened, because its cause may come with a later reading.
+ * ORD3. Steps go by time. Where times cannot decide, the sender's step goes before the receiver's.
+ * ORD4. A step whose cause is known exactly follows that cause, whatever the times say.
  */
 
-/** By how much a process's clock is ahead of the reader's, at least and at most. The range is as wide as a round trip. */
-export interface ClockLead {
-  readonly minMs: number;
-  readonly maxMs: number;
-}
-
-export interface OrderedStep {
-  /** The machine that took the step. */
-  readonly to: string;
-  readonly from: string;
-  readonly isFromMachine: boolean;
+export interface Timed {
+  /** By the reader's clock. */
   readonly atMs: number;
+  /** How wrong `atMs` may be. */
+  readonly errorMs: number;
+  /** The same object for times that were taken by clocks that agree. */
+  readonly clock: object;
+  /** The machine whose step has caused this one. */
+  readonly cause: string | null;
+  /** The place of that step among all steps of its machine, from 0, if it is known. */
+  readonly causePlace?: number;
 }
 
-/**
- * Returns how far each clock is ahead of the clock that most machines have. Clocks whose ranges share a value count as one,
- * so that the uncertainty of a round trip does not disturb the order within a process. An unknown clock is not corrected.
- */
-export function clockOffsets(leads: readonly (ClockLead | null)[]): number[] {
-  const known = leads.filter((lead) => lead !== null);
-  const offsets = new Map<ClockLead | null, number>();
-  let commonMs: number | undefined;
-  for (let rest = known; rest.length > 0; rest = rest.filter((lead) => !offsets.has(lead))) {
-    const group = largestGroup(rest);
-    const leadMs = middleOf(group);
-    commonMs ??= leadMs;
-    for (const lead of group) offsets.set(lead, leadMs - commonMs);
+/** The steps of one machine. */
+interface Lane<Step> {
+  readonly waiting: Step[];
+  taken: number;
+  /** The place in the sequence and the time of the step that was taken last. */
+  lastPlace: number;
+  lastAtMs: number;
+}
+
+/** A step of the sender within this time before an event can be its cause. */
+const DELIVERY_MS = 250;
+
+/** Orders histories that are complete, by the names of their machines. */
+export function inOrder<Step extends Timed>(histories: Iterable<readonly [string, readonly Step[]]>): Step[] {
+  const timeline = new Timeline<Step>();
+  for (const [machine, steps] of histories) timeline.add(machine, steps);
+  return timeline.take(Infinity);
+}
+
+/** Orders steps that are read round by round: `add` those of each machine, and then `take`. */
+export class Timeline<Step extends Timed> {
+  readonly #lanes = new Map<string, Lane<Step>>();
+  #count = 0;
+
+  add(machine: string, steps: readonly Step[]): void {
+    const lane = this.#lanes.get(machine) ?? { waiting: [], taken: 0, lastPlace: 0, lastAtMs: -Infinity };
+    this.#lanes.set(machine, lane);
+    for (const step of steps) lane.waiting.push(step);
   }
-  return leads.map((lead) => offsets.get(lead) ?? 0);
-}
 
-function largestGroup(leads: readonly ClockLead[]): readonly ClockLead[] {
-  const groups = leads.map((own) =>
-    leads.filter((other) => other === own || (other.minMs <= own.minMs && own.minMs <= other.maxMs)),
-  );
-  return groups.reduce((largest, group) => (group.length > largest.length ? group : largest));
-}
+  /** Forgets the machine and returns true, unless it still has steps that wait. */
+  remove(machine: string): boolean {
+    if (this.#lanes.get(machine)?.waiting[0] !== undefined) return false;
+    this.#lanes.delete(machine);
+    return true;
+  }
 
-function middleOf(group: readonly ClockLead[]): number {
-  const minMs = Math.max(...group.map((lead) => lead.minMs));
-  const maxMs = Math.min(...group.map((lead) => lead.maxMs));
-  return Math.round((minMs + maxMs) / 2);
-}
+  /** Takes the steps that happened before `readAtMs`, at which the reading of all machines began, and their causes. */
+  take(readAtMs: number): Step[] {
+    const taken: Step[] = [];
+    const busy = [...this.#lanes.values()].filter(({ waiting }) => waiting.length > 0);
+    for (let first = earliest(busy, readAtMs); first !== null; first = earliest(busy, readAtMs)) {
+      const lane = this.#firstCause(first);
+      const step = lane.waiting.shift() as Step;
+      lane.taken += 1;
+      lane.lastPlace = ++this.#count;
+      lane.lastAtMs = Math.max(lane.lastAtMs, step.atMs);
+      taken.push(step);
+    }
+    return taken;
+  }
 
-/** By how much a corrected time may be wrong: half of the round trip that measured its clock, and its rounding. */
-export function clockErrorMs(lead: ClockLead | null): number {
-  return lead === null ? 0 : Math.ceil((lead.maxMs - lead.minMs) / 2) + 1;
-}
+  /** ORD3. If machines wait for each other in a ring, it is the turn of the one whose sender has stepped last. */
+  #firstCause(start: Lane<Step>): Lane<Step> {
+    const chain = [start];
+    for (let lane = this.#awaitedBy(start); lane !== null; lane = this.#awaitedBy(lane)) {
+      if (chain.includes(lane)) {
+        const turnOf = (each: Lane<Step>): number => this.#awaitedBy(each)?.lastPlace ?? 0;
+        return chain.slice(chain.indexOf(lane)).reduce((best, each) => (turnOf(each) > turnOf(best) ? each : best));
+      }
+      chain.push(lane);
+    }
+    return chain.at(-1) as Lane<Step>;
+  }
 
-/** By how much the times of two machines may be wrong against each other, in milliseconds. */
-type Doubt = (one: string, other: string) => number;
-
-/** Keeps the order of each machine's own steps. Where times cannot tell, a sender's step precedes that of its receiver. */
-export function inOrder<Step extends OrderedStep>(
-  histories: readonly (readonly Step[])[],
-  doubtMs: Doubt = () => 0,
-): Step[] {
-  const queues = histories.map((steps) => steps.toReversed());
-  const ordered: Step[] = [];
-  const lastPlaces = new Map<string, number>();
-  for (;;) {
-    const heads = queues.flatMap((queue) => queue.slice(-1));
-    if (heads.length === 0) return ordered;
-    const next = firstOf(heads, lastPlaces, doubtMs);
-    queues.find((queue) => queue.at(-1) === next)?.pop();
-    lastPlaces.set(next.to, ordered.length);
-    ordered.push(next);
+  /** The sender's lane, if its next step may be the cause of this lane's next step, or precedes that cause. */
+  #awaitedBy(lane: Lane<Step>): Lane<Step> | null {
+    const effect = lane.waiting[0] as Step;
+    const sender = effect.cause === null ? undefined : this.#lanes.get(effect.cause);
+    const next = sender?.waiting[0];
+    if (sender === undefined || sender === lane || next === undefined) return null;
+    if (effect.causePlace !== undefined) return sender.taken <= effect.causePlace ? sender : null;
+    const areTimesTrusted = next.clock === effect.clock && effect.atMs - sender.lastAtMs <= DELIVERY_MS;
+    const slackMs = areTimesTrusted ? 0 : effect.errorMs + next.errorMs;
+    return next.atMs <= effect.atMs + slackMs ? sender : null;
   }
 }
 
-/**
- * Orders the latest wanted steps of each machine as its whole history does. A step that is not shown can be the only sign
- * of which machine has begun an exchange.
- */
-export function inOrderOfWhole<Step extends OrderedStep>(
-  shown: readonly Step[],
-  whole: readonly (readonly Step[])[],
-  { isWanted, doubtMs }: { readonly isWanted: (step: Step) => boolean; readonly doubtMs?: Doubt },
-): Step[] {
-  const stacks = new Map(shown.map(({ to }) => [to, [] as Step[]]));
-  for (const step of shown) stacks.get(step.to)?.push(step);
-  const latestFirst = inOrder(whole, doubtMs).filter(isWanted).toReversed();
-  return latestFirst.flatMap(({ to }) => stacks.get(to)?.pop() ?? []).toReversed();
-}
-
-/** If machines answer each other, each waits for another. Then the one whose sender has stepped last goes first. */
-function firstOf<Step extends OrderedStep>(
-  heads: readonly Step[],
-  lastPlaces: ReadonlyMap<string, number>,
-  doubtMs: Doubt,
-): Step {
-  const earliestMs = Math.min(...heads.map(({ atMs }) => atMs));
-  const possibleCauseOf = ({ from, to, isFromMachine, atMs }: Step): Step | undefined =>
-    heads.find((other) => isFromMachine && from !== to && other.to === from && other.atMs <= atMs + doubtMs(from, to));
-  const candidates = new Set(heads.filter(({ atMs }) => atMs === earliestMs));
-  for (const step of candidates) {
-    const cause = possibleCauseOf(step);
-    if (cause === undefined) return step;
-    candidates.add(cause);
+/** The lane with the earliest step that need not wait any longer (ORD2). */
+function earliest<Step extends Timed>(lanes: readonly Lane<Step>[], readAtMs: number): Lane<Step> | null {
+  let found: Lane<Step> | null = null;
+  let foundAtMs = Infinity;
+  for (const lane of lanes) {
+    const [next] = lane.waiting;
+    if (next === undefined || next.atMs + next.errorMs >= readAtMs || next.atMs >= foundAtMs) continue;
+    found = lane;
+    foundAtMs = next.atMs;
   }
-  const senderPlaceOf = ({ from }: Step): number => lastPlaces.get(from) ?? -1;
-  return [...candidates].reduce((first, step) => (senderPlaceOf(step) > senderPlaceOf(first) ? step : first));
+  return found;
 }

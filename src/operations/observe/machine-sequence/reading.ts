@@ -4,7 +4,8 @@ import { param } from "../params.js";
 import { reading, type Source } from "../source.js";
 import { type Candidates, findCandidates } from "./candidates.js";
 import { readHistory, unreadHistory } from "./histories.js";
-import { clockErrorMs, clockOffsets, inOrderOfWhole } from "./order.js";
+import { HostClocks } from "./host-clocks.js";
+import { inOrderOfWhole, onCommonClock } from "./ordered-steps.js";
 import {
   chooseColumns,
   filtered,
@@ -73,8 +74,9 @@ function scopeParam(name: string, given: string): string {
 
 /** Machines outside the scope are read too, because only its receiver keeps an event. */
 async function readHistories(source: Source, scope: string, candidates: Candidates): Promise<History[]> {
+  const hosts = { durableKinds: candidates.durableKinds, clocks: new HostClocks(source) };
   const read = (names: readonly string[]): Promise<History[]> =>
-    Promise.all(names.map((name) => readHistory(source, name, candidates.durableKinds)));
+    Promise.all(names.map((name) => readHistory(source, name, hosts)));
   const names = new Set([
     ...(isActorName(scope) || candidates.nodes.includes(scope) ? [scope] : []),
     ...candidates.nodes.slice(0, NODES_READ_MAX),
@@ -90,17 +92,11 @@ function sequenceOf(
   candidates: Candidates,
   { scope, onlyProblems }: { readonly scope: string; readonly onlyProblems: boolean },
 ): MachineSequence {
-  const offsets = clockOffsets(histories.map(({ clockLead }) => clockLead));
-  const offsetsByName = new Map(histories.map(({ name }, place) => [name, offsets[place] ?? 0]));
-  const errorsByName = new Map(histories.map(({ name, clockLead }) => [name, clockErrorMs(clockLead)]));
-  const doubtMs = (one: string, other: string): number =>
-    offsetsByName.get(one) === offsetsByName.get(other)
-      ? 0
-      : (errorsByName.get(one) ?? 0) + (errorsByName.get(other) ?? 0);
+  const whole = onCommonClock(histories);
+  const offsetsByName = new Map(whole.map(({ name, estimate }) => [name, estimate.offsetMs]));
   const concernsScope = ({ to, from, isFromMachine }: MachineStep): boolean =>
     isInScope(scope, to) || (isFromMachine && isInScope(scope, from));
   const isWanted = (step: MachineStep): boolean => concernsScope(step) && (!onlyProblems || isProblem(step));
-  const whole = histories.map((history) => corrected(history, offsetsByName.get(history.name) ?? 0));
   const wanted = whole
     .map((history) => filtered(history, isWanted))
     .filter((history) => history.steps.length > 0 || isMissed(scope, history));
@@ -118,11 +114,7 @@ function sequenceOf(
   };
   return {
     columns: names.map(columnOf),
-    steps: inOrderOfWhole(
-      shown.flatMap(({ steps }) => steps),
-      whole.filter(({ name }) => names.includes(name)).map(({ steps }) => steps),
-      { isWanted, doubtMs },
-    ),
+    steps: inOrderOfWhole(shown, whole, isWanted),
     machinesLeftOut: involved.size - names.length,
     unreadElsewhere: unread.length - unreadInScope.length,
     isSample: candidates.isSample || candidates.actors.length > ACTORS_READ_MAX,
@@ -134,10 +126,6 @@ function sequenceOf(
 function isMissed(scope: string, history: History): boolean {
   if (history.name === scope) return history.problem !== "";
   return isInScope(scope, history.name) && isUnreadable(history);
-}
-
-function corrected(history: History, offsetMs: number): History {
-  return { ...history, steps: history.steps.map((step) => ({ ...step, atMs: step.atMs - offsetMs })) };
 }
 
 function byPlace(one: string, other: string): number {

@@ -5,10 +5,15 @@
  * The _scope_ is a node's path, which includes the nodes below it, or an actor's `kind/id`. It is empty for the whole tree.
  */
 import { pathBelow } from "../../../tree/protocol/path.js";
-import type { ClockLead, OrderedStep } from "./order.js";
+import type { OffsetRange } from "./clocks.js";
 
 /** An event that a machine has processed. `from` is empty for its own events, and if the sender is not known. */
-export interface MachineStep extends OrderedStep {
+export interface MachineStep {
+  /** The machine that took the step. */
+  readonly to: string;
+  readonly from: string;
+  readonly isFromMachine: boolean;
+  readonly atMs: number;
   readonly event: string;
   /** The state after it. */
   readonly state: string;
@@ -30,7 +35,8 @@ export interface History {
   readonly problem: string;
   /** It has ended, as most machines do in time, so it is no problem that it cannot be read. */
   readonly isGone?: boolean;
-  readonly clockLead: ClockLead | null;
+  /** How far its clock is ahead of the reader's; null if that is not known. */
+  readonly offset: OffsetRange | null;
   /** Oldest first. */
   readonly steps: readonly MachineStep[];
 }

@@ -1,5 +1,5 @@
 /**
- * Puts the steps of all processes on the inspector's clock. Without it, a process whose clock is ahead would have all its
+ * Puts the steps of all processes on the reader's clock. Without it, a process whose clock is ahead would have all its
  * steps shown after their effects.
  *
  * An _offset_ is how far another clock is ahead. An answer was stamped between the question and its arrival, which bounds
@@ -21,10 +21,9 @@ export interface ClockEstimate {
 }
 
 const CLOCKS_MAX = 100;
-/** A larger error would hold up steps, and let a sender reorder steps that are far apart. */
-const ERROR_MAX_MS = 500;
+export const NO_OFFSET: OffsetRange = { minMs: 0, maxMs: 0 };
 
-/** The range for a time in whole milliseconds that was stamped between two times of the inspector. */
+/** The range for a time in whole milliseconds that was stamped between two times of the reader. */
 export function offsetRange(stampMs: number, earliestMs: number, latestMs: number): OffsetRange {
   return { minMs: stampMs - latestMs - 1, maxMs: stampMs - earliestMs + 1 };
 }
@@ -36,15 +35,21 @@ export function narrowed(known: OffsetRange | null, measured: OffsetRange): Offs
 }
 
 export class Clocks {
-  /** The first is the inspector's own. */
-  readonly #clocks: { range: OffsetRange }[] = [{ range: { minMs: 0, maxMs: 0 } }];
+  /** The first is the reader's own. */
+  readonly #clocks: { range: OffsetRange }[] = [{ range: NO_OFFSET }];
 
   /** Estimates the clocks of one round together, so that machines with one clock get one offset. */
   estimate(ranges: readonly OffsetRange[]): ClockEstimate[] {
-    const matches = ranges.map((range) => ({ range, clock: this.#match(range) }));
-    return matches.map(({ range, clock }) => {
+    const clocks = new Map<OffsetRange, { readonly range: OffsetRange }>();
+    for (let rest = ranges; rest.length > 0; rest = rest.filter((range) => !clocks.has(range))) {
+      const group = largestGroup(rest);
+      const clock = this.#match(group.reduce(narrowed));
+      for (const range of group) clocks.set(range, clock);
+    }
+    return ranges.map((range) => {
+      const clock = clocks.get(range) ?? { range };
       const offsetMs = Math.round((clock.range.minMs + clock.range.maxMs) / 2);
-      const errorMs = Math.min(Math.max(offsetMs - range.minMs, range.maxMs - offsetMs), ERROR_MAX_MS);
+      const errorMs = Math.max(offsetMs - range.minMs, range.maxMs - offsetMs);
       return { clock, offsetMs, errorMs };
     });
   }
@@ -60,6 +65,14 @@ export class Clocks {
     if (this.#clocks.length > CLOCKS_MAX) this.#clocks.splice(1, 1);
     return clock;
   }
+}
+
+/** The most ranges that share a value. A slow answer fits several clocks, and most likely has the commonest. */
+function largestGroup(ranges: readonly OffsetRange[]): readonly OffsetRange[] {
+  const groups = ranges.map((own) =>
+    ranges.filter((other) => other === own || (other.minMs <= own.minMs && own.minMs <= other.maxMs)),
+  );
+  return groups.reduce((largest, group) => (group.length > largest.length ? group : largest));
 }
 
 function overlap(one: OffsetRange, other: OffsetRange): boolean {

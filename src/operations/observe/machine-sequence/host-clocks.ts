@@ -1,6 +1,6 @@
 /** Measures the clocks of the nodes that host durable actors, whose own answers do not say what time it is. */
 import { nodeOperations } from "../../../tree/node/operating/node-operations.js";
-import type { Source } from "../../observe/source.js";
+import type { Source } from "../source.js";
 import { narrowed, type OffsetRange, offsetRange } from "./clocks.js";
 
 interface Measurement {
@@ -10,7 +10,6 @@ interface Measurement {
 
 const MEASURE_EVERY_MS = 2_000;
 const HOSTS_MAX = 200;
-const NO_OFFSET = { minMs: 0, maxMs: 0 };
 
 export class HostClocks {
   readonly #source: Pick<Source, "endpoint" | "within">;
@@ -20,8 +19,8 @@ export class HostClocks {
     this.#source = source;
   }
 
-  /** Never rejects. The clock of a host that has never answered counts as right. */
-  async offsetOf(host: string): Promise<OffsetRange> {
+  /** Never rejects. Null for a host that has never answered. */
+  async offsetOf(host: string): Promise<OffsetRange | null> {
     const atMs = this.#source.endpoint.clock.now();
     let latest = this.#latest.get(host);
     if (latest === undefined || atMs - latest.atMs >= MEASURE_EVERY_MS) {
@@ -29,7 +28,7 @@ export class HostClocks {
       if (this.#latest.size >= HOSTS_MAX) this.#latest.clear();
       this.#latest.set(host, latest);
     }
-    return (await latest.offset) ?? NO_OFFSET;
+    return await latest.offset;
   }
 
   async #measure(host: string, before: Measurement | undefined): Promise<OffsetRange | null> {
@@ -38,6 +37,7 @@ export class HostClocks {
     try {
       const askedAtMs = endpoint.clock.wallNow();
       const { atMs } = await endpoint.call(host, nodeOperations.detail, undefined, within);
+      if (!Number.isFinite(atMs)) return known;
       return narrowed(known, offsetRange(atMs, askedAtMs, endpoint.clock.wallNow()));
     } catch {
       return known;
