@@ -9,6 +9,7 @@ import { Deadline, Name, Prose, wordsOf } from "./services.js";
 const TONES: Readonly<Record<string, Tone>> = {
   active: "active",
   done: "good",
+  finished: "plain",
   paused: "bad",
   error: "bad",
   unreachable: "bad",

@@ -1,7 +1,7 @@
 /** How a node is, in a colour and in words; and where it is. */
 import { Fragment } from "preact";
 import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
-import { toneOfNode } from "../../../observe/words.js";
+import { hasFinished, toneOfNode } from "../../../observe/words.js";
 import { href } from "../router.js";
 import { Badge } from "./layout.js";
 
@@ -11,6 +11,7 @@ export function titled(word: string): string {
 
 export function StateBadge({ row }: { row: TreeRow }) {
   if (row.singleton === "standby") return <Badge>Standby</Badge>;
+  if (hasFinished(row)) return <Badge>Finished</Badge>;
   return <Badge tone={toneOfNode(row)}>{titled(row.state)}</Badge>;
 }
 

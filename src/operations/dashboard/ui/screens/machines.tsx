@@ -18,7 +18,7 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
     <>
       <Heading title="Machines" note="Your own XState machines, as nodes and as actors">
         <a href={href("sequence")}>Sequence diagram</a>
-        <Filter label="Node paths that begin with…" resets={["nodes"]} />
+        <Filter label="Filter nodes by path" resets={["nodes"]} />
       </Heading>
       <DurableKinds isOptional={lacksServices()} />
       <LiveKinds />

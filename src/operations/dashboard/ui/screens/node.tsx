@@ -3,7 +3,7 @@ import "./node.css";
 import type { NodeAction, NodeDetail } from "../../../../tree/node/operating/node-operations.js";
 import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
 import type { ShownReported } from "../../../observe/nodes.js";
-import { epochText, isOfApplication, runsMachine, unrevealedState } from "../../../observe/words.js";
+import { epochText, hasFinished, isOfApplication, runsMachine, unrevealedState } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { duration } from "../format.js";
 import { ActionButton } from "../parts/action.js";
@@ -35,6 +35,7 @@ export function NodeScreen({ id: path }: Route) {
   const row = tree.value.entries.get(path)?.row;
   const detail = live.value?.detail ?? null;
   if (row?.singleton === "standby") return <Standby row={row} />;
+  if (row !== undefined && hasFinished(row)) return <Finished row={row} />;
   return (
     <>
       <Heading
@@ -112,6 +113,31 @@ function Standby({ row }: { row: TreeRow }) {
       <Card title="Singleton" tools={<a href={href("tree", "", { q: "singleton" })}>Where singletons run</a>}>
         <div class="explanation padded">
           <Explanation kind="node" id={row.path} />
+        </div>
+      </Card>
+    </>
+  );
+}
+
+/** Its supervisor can start the node again, and nothing else is left to ask or to do. */
+function Finished({ row }: { row: TreeRow }) {
+  const { path } = row;
+  return (
+    <>
+      <Heading
+        title={path}
+        note={
+          <>
+            <StateBadge row={row} />
+            <Ancestors path={path} screen="node" />
+          </>
+        }
+      >
+        <Actions path={path} detail={null} />
+      </Heading>
+      <Card title="Explanation" tools={<a href={href("incidents", "", { path })}>Its incidents</a>}>
+        <div class="explanation padded">
+          <Explanation kind="node" id={path} />
         </div>
       </Card>
     </>

@@ -1,7 +1,7 @@
 /** The live tree, or the subtree that the route names: its sums, a map and the list of its nodes. */
 import "./tree.css";
 import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
-import { isOfApplication, stateOf, toneOfNode, troubleOf } from "../../../observe/words.js";
+import { hasFinished, isOfApplication, stateOf, toneOfNode, troubleOf } from "../../../observe/words.js";
 import { count } from "../format.js";
 import { Choice, Filter } from "../parts/controls.js";
 import { Heading, Stats } from "../parts/layout.js";
@@ -59,9 +59,9 @@ export function TreeScreen({ id, query }: Route) {
 }
 
 function Sums({ entries }: { entries: readonly Entry[] }) {
-  const sums = { good: 0, warning: 0, bad: 0, restarts: 0, running: 0, queued: 0 };
+  const sums = { good: 0, finished: 0, warning: 0, bad: 0, restarts: 0, running: 0, queued: 0 };
   for (const { row } of entries) {
-    sums[toneOfNode(row)] += 1;
+    sums[hasFinished(row) ? "finished" : toneOfNode(row)] += 1;
     sums.restarts += row.restarts;
     sums.running += row.running;
     sums.queued += row.queued;
@@ -71,6 +71,7 @@ function Sums({ entries }: { entries: readonly Entry[] }) {
       of={[
         ["Nodes", entries.length],
         ["Healthy", sums.good, "good"],
+        ...(sums.finished > 0 ? [["Finished", sums.finished] as const] : []),
         ["Impaired", sums.warning, "warning"],
         ["Down", sums.bad, "bad"],
         ["Restarts", sums.restarts],
