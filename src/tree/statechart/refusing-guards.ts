@@ -10,10 +10,9 @@ import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition, StateValue
 import { propertyOf, shortened } from "../../base/mishaps.js";
 import { sendableText } from "../protocol/fields.js";
 import { ROUTE_EVENT } from "../protocol/machine-events.js";
-import { handles, nameOf } from "./describe.js";
+import { guardName, handles } from "./describe.js";
 import { hasEffect } from "./has-effect.js";
 import type { StepRecord } from "./step-record.js";
-import { activeStates, innermostStates } from "./view.js";
 import { baseClassOf } from "./xstate-version.js";
 
 const GUARDS_MAX = 10;
@@ -91,14 +90,4 @@ function guardsOf({ eventType, source, target, guard }: AnyTransitionDefinition)
 
 function conjunctionOf(names: readonly string[]): readonly string[] {
   return names.length > 1 ? [`and(${names.join(", ")})`] : names;
-}
-
-function guardName(guard: unknown): string {
-  const name = nameOf(guard, "guard");
-  if (typeof guard !== "function") return name;
-  const parts = propertyOf(guard, "guards");
-  if (Array.isArray(parts)) return `${name}(${parts.map(guardName).join(", ")})`;
-  const state = propertyOf(guard, "stateValue") as StateValue | undefined;
-  if (state === undefined) return name;
-  return `stateIn(${typeof state === "string" ? state : innermostStates(activeStates(state)).join(" ")})`;
 }
