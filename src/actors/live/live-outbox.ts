@@ -5,7 +5,7 @@
 import type { AnyEventObject } from "xstate";
 import { runDetached } from "../../base/async-context.js";
 import { sleep } from "../../base/async/sleep.js";
-import { textOf } from "../../base/mishaps.js";
+import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
 import { DroppedEvents } from "../../tree/node/events/dropped-events.js";
 import { typeOf } from "../../tree/protocol/post.js";
 import { copyOfEvent } from "../../tree/node/machine/events/event-copy.js";
@@ -82,7 +82,9 @@ class LiveOutbox {
     const target = `${kind}/${id}`;
     const drop = (error: unknown): void => {
       if (isOnlyOfView(error)) return;
-      this.#dropped.note({ target, type: typeOf(event), count: 1, why: textOf(error), sender });
+      // An event that has crashed its receiver has arrived, and the receiver reports the crash.
+      const hasArrived = codeOf(error) === "ACTOR_STEP_FAILED" && propertyOf(error, "outcome") === "unknown";
+      if (!hasArrived) this.#dropped.note({ target, type: typeOf(event), count: 1, why: textOf(error), sender });
       refuseQuestion(runtime, copy, textOf(error));
     };
     const settled = runDetached(() => untilAbandoned(runtime.core, copy, deliver)).catch(drop);

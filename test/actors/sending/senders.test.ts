@@ -198,6 +198,17 @@ describe("a live receiver", () => {
     expect([heard.live, logged("machine.dropped")]).toEqual([[1], []]);
   });
 
+  it("that crashes on an event has received it, so nothing counts as dropped", async () => {
+    const { host, cluster, add, tell, logged } = await tree();
+    const machine = createMachine({ on: { note: { actions: () => void JSON.parse("") } } });
+    const kind = liveKind("fragile", machine);
+    const actor = await cluster.settle(liveActors(host).of(kind).start("x"));
+    await add("site", { machine: sender(sendToActor(kind, "x", note)) });
+    await tell("shop.site", "go");
+    expect(await cluster.settle(actor.ended)).toBe("failed");
+    expect(logged("machine.dropped")).toEqual([]);
+  });
+
   it("that does not run misses the event, which is logged and does not crash the sender", async () => {
     const { add, tell, live, logged, world } = await tree();
     await add("site", { machine: sender(sendToActor(live, "offline", note)) });

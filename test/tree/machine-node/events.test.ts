@@ -66,11 +66,12 @@ describe("sendToNode", () => {
     expect(heard).toEqual([{ type: "kept" }]);
   });
 
-  it("loses only the event that crashes its target", async () => {
+  it("drops nothing if an event crashes its target", async () => {
     const { heard, send, logged } = await pair();
     await send("site", [...numbered(3), { type: "poison" }, ...numbered(3, 3)], 10_000);
     expect(heard).toEqual(numbered(6));
-    expect(logged("machine.dropped")).toMatchObject([{ target: "hq.site", type: "poison", count: 1 }]);
+    expect(logged("machine.crashed")).toMatchObject([{ path: "hq.site", type: "poison" }]);
+    expect(logged("machine.dropped")).toEqual([]);
   });
 
   it("loses only the events that the target's schema rejects", async () => {
