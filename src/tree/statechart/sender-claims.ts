@@ -1,9 +1,11 @@
 /**
  * Nodes call on behalf of their actors, and replicas on behalf of their descendants, so a call's caller may not be the
- * machine that sent its event. A _claim_ names that machine: a node's path, or an actor's `kind/id`.
+ * machine that sent its event. A _claim_ names that machine: a node's path, or an actor's `kind/id`. The operators' tools
+ * claim the person instead, by an `operatorName`.
  *
  * Any caller can write a claim. So it is only shown to operators, and no decision may depend on it.
  */
+import { isOperatorName } from "../protocol/machine-events.js";
 import { isPath, pathBelow } from "../protocol/path.js";
 import { surroundingsOf } from "./host.js";
 import { type Sender, senderOf } from "./step-marks.js";
@@ -35,6 +37,7 @@ export function fittingClaim(claim: string | undefined, freeBytes: number): stri
 /** Returns the sender of a call's event: the caller itself without a claim, and null for a claim that cannot be true. */
 export function claimedSender(claim: unknown, caller: Sender | null): Sender | null {
   if (claim === undefined) return caller;
+  if (isOperatorName(claim)) return senderOf(claim.toWellFormed());
   const isInCaller = caller !== null && isPath(claim) && pathBelow(caller.name, claim) !== null;
   return isInCaller ? senderOf(claim, { isMachine: true }) : claimedActor(claim);
 }

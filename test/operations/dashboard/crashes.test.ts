@@ -63,7 +63,7 @@ test("a resting machine's page has the state of its crash, its last events and i
   await stage.sees(`The state machine crashed on pay in selling: the basket is empty ${MARKUP}`);
   await stage.sees("It is not running now.");
   await expect.poll(litStates).toEqual(["selling"]);
-  await stage.sees(/pay.*shop._clients.*the basket is empty.*clear.*refund.*ignored.*open/s, "Recent events");
+  await stage.sees(/pay.*shop._clients.*Crashed.*clear.*refund.*ignored.*open/s, "Recent events");
   await stage.checkAccessibility();
   await expectDownloadToReplay();
   await stage.look("crash");

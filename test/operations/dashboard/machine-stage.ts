@@ -22,6 +22,8 @@ export async function showFarm(
   const rights = { allowActions: true, payloads: true, authorize: () => ({ who: "ada" }) };
   const server = await dashboard(root, { ...rights, timeoutMs: PATIENCE_MS }).listen();
   onTestFinished(async () => server[Symbol.asyncDispose]());
+  const shopUrl = stage.url;
+  onTestFinished(() => void (stage.url = shopUrl));
   stage.url = server.url.replace(/#.*/, "");
   await stage.page.goto(server.url);
   return { root, observer: new Observer(root, { timeoutMs: PATIENCE_MS }) };

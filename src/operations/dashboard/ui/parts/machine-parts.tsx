@@ -1,4 +1,5 @@
 /** What the screens of machine nodes and of durable actors share. */
+import { isOperatorName } from "../../../../tree/protocol/machine-events.js";
 import { type IgnoredEvent, whyIgnored } from "../../../observe/ignored-events.js";
 import type { Read } from "../../../observe/model.js";
 import type { Live } from "../api.js";
@@ -60,19 +61,21 @@ export function EventName({ of: { event, isHandled } }: { of: Step }) {
 
 /** Nothing for a machine's own events, and if the sender is not known. */
 export function senderText(from = "", isFromMachine = false): string {
-  return from === "" || isFromMachine ? from : `code in ${from}`;
+  return from === "" || isFromMachine || isOperatorName(from) ? from : `code in ${from}`;
 }
 
 export function RecentEvents<Row extends Step & IgnoredEvent>({
+  title = "Recent events",
   of,
   more,
 }: {
+  title?: string;
   of: readonly Row[];
   more: TableProps<Row>["columns"];
 }) {
   return (
     <TableCard
-      title="Recent events"
+      title={title}
       rows={of}
       empty="No event has been processed."
       columns={{
@@ -91,7 +94,7 @@ export function RecentEvents<Row extends Step & IgnoredEvent>({
 }
 
 interface SendProps {
-  readonly to: { readonly path: string } | { readonly kind: string; readonly id: string };
+  readonly to: { readonly path: string } | { readonly kind: string; readonly id: string; readonly isLive?: true };
   readonly of: Pick<Read<"actor"> | Read<"machine">, "status" | "chart" | "handled">;
 }
 
