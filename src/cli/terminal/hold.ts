@@ -1,5 +1,6 @@
 /** `fractal-tree hold` */
 import { FLAG, parseArguments, TEXT, UsageError } from "../usage.js";
+import { followed } from "./subcommands.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
@@ -23,8 +24,8 @@ export async function hold(args: readonly string[]): Promise<number> {
   const verb = release ? "release" : "hold";
   return visit({ flags, usage: USAGE, path: kind === "node" ? id : undefined }, async ({ observer, who }) => {
     const { effect } = await (kind === "node"
-      ? observer.act(`node.${verb}`, { path: id, reason }, { who })
-      : observer.act(`run.${verb}`, { id, step, reason }, { who }));
+      ? observer.act(`node.${verb}`, { path: id, reason }, followed(who, flags))
+      : observer.act(`run.${verb}`, { id, step, reason }, followed(who, flags)));
     printLines([flags.json === true ? toJson({ kind, id, held: !release, by: who, step, reason, effect }) : effect]);
   });
 }

@@ -3,6 +3,7 @@ import type { RunExplanation } from "../../../machines/workflows/views.js";
 import type { Explanation, Kind } from "../../operations/observe/explanations.js";
 import type { Window } from "../../operations/observe/lists.js";
 import type { ActionName, ActionParams, Done } from "../../operations/observe/model.js";
+import type { ActOptions } from "../../operations/observe/observer.js";
 import { type Given, LIMIT_MAX, type Params } from "../../operations/observe/params.js";
 import type { Action, Effect, Source } from "../../operations/observe/source.js";
 import { unrevealedState } from "../../operations/observe/words.js";
@@ -26,6 +27,7 @@ export type Columns<Row> = Readonly<Record<string, (row: Row) => string | number
 
 interface Output {
   readonly json?: boolean | undefined;
+  readonly "timeout-ms"?: string | undefined;
 }
 
 export type ListOutput = ReturnType<typeof listOutputOf>;
@@ -74,13 +76,12 @@ function checkSelection({ filter = [], needsFilter }: Verb, hasId: boolean, flag
 
 export async function printAction<Name extends ActionName>(
   { observer, who }: Visit,
-  { json }: Output,
+  output: Output,
   action: Name,
   params: ActionParams<Name>,
 ): Promise<Done<Name>> {
-  const onProgress = progressPrinter({ json });
-  const done = await observer.act(action, params, { who, onProgress });
-  printEffect({ json }, action, who, done);
+  const done = await observer.act(action, params, followed(who, output));
+  printEffect(output, action, who, done);
   return done;
 }
 
@@ -92,8 +93,16 @@ export async function printOwnAction<Of extends Params>(
   action: Action<Of>,
   params: Given<Of>,
 ): Promise<void> {
-  const done = await observer.run(name, action, params, { who, onProgress: progressPrinter(output) });
+  const done = await observer.run(name, action, params, followed(who, output));
   printEffect(output, name, who, done);
+}
+
+/** A command waits for the outcome of a slow action, unless `--timeout-ms` limits the wait. */
+export function followed(who: string, output: Output): ActOptions {
+  const onOverdue = (): void => {
+    if (output.json !== true) console.error("fractal-tree: still running; waiting for the outcome");
+  };
+  return { who, onProgress: progressPrinter(output), ...(output["timeout-ms"] === undefined && { onOverdue }) };
 }
 
 function printEffect({ json }: Output, action: string, by: string, done: Effect): void {

@@ -7,6 +7,7 @@ import { codeOf, textOf } from "../../base/mishaps.js";
 import { redactErrorData } from "../../operations/observe/redaction.js";
 import { declineDirectRoutes } from "../../tree/node/direct/offers.js";
 import { Observer } from "../../operations/observe/observer.js";
+import { UnknownOutcomeError } from "../../operations/observe/unknown-outcome.js";
 import { assertPath, rootOf } from "../../tree/protocol/path.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import type { PostgresStateOptions, Workflows } from "../../workflows.js";
@@ -206,17 +207,27 @@ function failed(thrown: unknown, plan: Plan): number {
   if (error instanceof UsageError) throw error;
   if (error instanceof InvalidOptionError || error instanceof InvalidPathError)
     throw new UsageError(withFlagName(error, flags), usage);
+  const isUnknown = error instanceof UnknownOutcomeError;
+  const cause = isUnknown ? error.cause : error;
   const {
     status,
     handlerCode,
     retryable,
     details: given,
-  } = error instanceof CommandError ? error : ({} as Partial<CommandError>);
+  } = cause instanceof CommandError ? cause : ({} as Partial<CommandError>);
   const details = redactErrorData(given);
   const message = withCommands(textOf(error)) + adviceFor(codeOf(error), plan);
   const told = handlerCode ? ` (${handlerCode}${details === undefined ? "" : ` ${toJson(details)}`})` : "";
   if (flags.json === true) {
-    const shown = { code: codeOf(error), message, status, handlerCode, retryable, details };
+    const shown = {
+      code: codeOf(error),
+      message,
+      status,
+      handlerCode,
+      retryable,
+      details,
+      ...(isUnknown && { outcome: "unknown" }),
+    };
     console.log(toJson({ error: shown, ...findings?.fields }));
     return 1;
   }

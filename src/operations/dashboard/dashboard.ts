@@ -13,6 +13,7 @@ import type { ActionName, ReadingName } from "../observe/model.js";
 import { Observer } from "../observe/observer.js";
 import { known, record, withMethods } from "../../base/option-checks.js";
 import { onAbort } from "../../base/shared-listeners.js";
+import { streamAction } from "./action-stream.js";
 import { Admission, type Visitor } from "./admission.js";
 import { EventSink } from "./event-sink.js";
 import { sendFile, sendPage } from "./files.js";
@@ -101,7 +102,7 @@ class Routes {
     const visitor = isData ? await this.admission.admit(request) : null;
     this.closing.signal.throwIfAborted();
     if (visitor === null) return file === undefined ? sendPage(response) : sendFile(file, response);
-    if (act !== undefined) return sendJson(response, await this.#act(act as ActionName, request, visitor));
+    if (act !== undefined) return this.#act(act as ActionName, response, visitor, follow !== undefined);
     if (read === "viewer") return sendJson(response, viewerOf(visitor));
     if (read === undefined) return this.#counted(() => this.#follow(response, visitor));
     return sendJson(
@@ -110,10 +111,12 @@ class Routes {
     );
   }
 
-  async #act(name: ActionName, request: IncomingMessage, visitor: Visitor): Promise<unknown> {
+  async #act(name: ActionName, response: ServerResponse, visitor: Visitor, isFollowed: boolean): Promise<void> {
     if (!visitor.allowActions.includes(name))
       throw new Refusal(403, `the action '${name}' is not allowed for ${visitor.who}; see the option allowActions`);
-    return this.#observer.act(name, (await jsonBodyOf(request)) as never, visitor);
+    const params = (await jsonBodyOf(response.req)) as never;
+    if (!isFollowed) return sendJson(response, await this.#observer.act(name, params, visitor));
+    return streamAction(response, (followers) => this.#observer.act(name, params, { ...visitor, ...followers }));
   }
 
   #counted(stream: () => Promise<void>): Promise<void> {

@@ -3,7 +3,9 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidOptionError, InvalidPathError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { redactSecrets } from "../../base/secrets.js";
+import { UnknownOutcomeError } from "../observe/unknown-outcome.js";
 import { Refusal } from "./guard.js";
+import type { SentFailure } from "./wire.js";
 
 const BODY_MAX_BYTES = 1_048_576;
 
@@ -94,7 +96,12 @@ export function sendError(response: ServerResponse, error: unknown): void {
   // To reuse the connection, Node would first read the rest of the body, however long it is.
   const { method, complete, httpVersionMajor } = response.req;
   if (method !== "GET" && !complete && httpVersionMajor === 1) response.setHeader("connection", "close");
-  sendJson(response, { error: { code: codeOf(error), message: redactSecrets(textOf(error)) } }, statusOf(error));
+  sendJson(response, { error: failureOf(error) }, statusOf(error));
+}
+
+export function failureOf(error: unknown): SentFailure {
+  const failure = { code: codeOf(error), message: redactSecrets(textOf(error)) };
+  return error instanceof UnknownOutcomeError ? { ...failure, outcome: "unknown" } : failure;
 }
 
 /** What the tree refuses is no 5xx: proxies replace such answers, or send the request again. */

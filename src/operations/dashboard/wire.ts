@@ -31,6 +31,21 @@ export interface RowsEvent {
   readonly removed: readonly string[];
 }
 
+/** Why a request has failed. */
+export interface SentFailure {
+  readonly code: string;
+  readonly message: string;
+  /** Present if an action may take effect all the same. */
+  readonly outcome?: "unknown";
+}
+
+/** The stream of an action ends with `done` or `failed`. */
+export type ActionEvent =
+  | { readonly kind: "progress"; readonly count: number; readonly total: number }
+  | { readonly kind: "overdue" }
+  | { readonly kind: "done"; readonly done: unknown }
+  | { readonly kind: "failed"; readonly failure: SentFailure };
+
 /** A `problem` is the last event of its stream. */
 export type StreamEvent =
   | { readonly kind: "session"; readonly session: Session }

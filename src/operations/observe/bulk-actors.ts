@@ -1,4 +1,6 @@
 /** Resumes, deletes or migrates all durable actors that match a filter. */
+import { compareVersions } from "../../../machines/actors/versions.js";
+import { actors } from "../../actors/cluster/actors.js";
 import type { ActorBulkOptions, ActorBulkResult } from "../../actors/cluster/bulk/bulk-api.js";
 import { Deadline } from "../../base/async/deadline.js";
 import { InvalidOptionError } from "../../base/errors.js";
@@ -18,6 +20,22 @@ export const BULK_ACTOR_READINGS = {
   actorCount: reading({ kind: param.text, ...ACTOR_FILTER }, async (source, { kind, ...filter }) => {
     const options = { ...countOptionsOf(filter), ...source.within };
     return { total: (await ifHosted(source, kind, (handle) => handle.count(options))).total };
+  }),
+
+  /** What `actor.migrateAll` would change: the unfinished actors that are older than the newest host. */
+  migratableActors: reading({ kind: param.text }, async (source, { kind }) => {
+    const count = (status: "active" | "paused") =>
+      ifHosted(source, kind, (handle) => handle.count({ status, ...source.within }));
+    const [kinds, ...counts] = await Promise.all([
+      actors(source.endpoint).kinds(source.within),
+      count("active"),
+      count("paused"),
+    ]);
+    const hosts = kinds.find((each) => each.kind === kind)?.hosts ?? [];
+    const older = counts
+      .flatMap(({ byVersion }) => Object.entries(byVersion))
+      .filter(([stored]) => hosts.some(({ version }) => compareVersions(stored, version) < 0));
+    return { total: older.reduce((sum, [, each]) => sum + each, 0) };
   }),
 };
 

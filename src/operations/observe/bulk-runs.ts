@@ -5,11 +5,12 @@ import { codeOf, textOf } from "../../base/mishaps.js";
 import type { Workflows } from "../../workflows/api.js";
 import { isGivenUpError } from "../../workflows/held/owners.js";
 import type { RunQuery } from "../../workflows/state/state-manager.js";
-import { param, present } from "./params.js";
+import type { BulkCount } from "./bulk-count.js";
+import { type Checked, param, present } from "./params.js";
 import { keyNotices } from "./retry-warning.js";
 import { RUN_STATUSES } from "./run-picture.js";
-import { serviceAction, type Source } from "./source.js";
-import { SHOW, unhandledRuns } from "./unhandled-runs.js";
+import { reading, serviceAction, type Source } from "./source.js";
+import { RUN_KEPT_MS, SHOW, unhandledRuns } from "./unhandled-runs.js";
 import { counted, signedBy } from "./words.js";
 
 export const RUN_FILTER = {
@@ -35,20 +36,29 @@ interface BulkChange {
   readonly change: (flows: Workflows, id: string) => Promise<unknown>;
 }
 
+export const BULK_RUN_READINGS = {
+  /** What `run.retryMany` would change. */
+  retryableRuns: reading({ ...RUN_FILTER, ...SHOW }, async (source, filter) =>
+    countRuns(source, await retryQuery(source, filter), isGivenUp),
+  ),
+
+  /** What `run.cancelMany` would change. */
+  cancellableRuns: reading(RUN_FILTER, (source, filter) => countRuns(source, cancelQuery(filter), () => false)),
+};
+
 export const BULK_RUN_ACTIONS = {
   /** A child run is retried through its parent, unless `parent` asks for the children of one run. */
   "run.retryMany": serviceAction(
     { ...BULK, ...SHOW, keepKeys: param.optional(param.flag) },
     {
       check: (source, { status }) => checkFilter(source, status, ["failed"]),
-      async run(source, { reason, show, keepKeys = false, ...filter }, by) {
-        const ids = show && (await unhandledRuns(source)).items.map(({ id }) => id);
-        const query = { parent: null, ...present({ ...filter, ids }), status: "failed" } as const;
+      async run(source, { reason, keepKeys = false, ...filter }, by) {
+        const query = await retryQuery(source, filter);
         const twice: string[] = [];
         const kept: string[] = [];
         const done = await changeAll(source, query, {
           verb: "retried",
-          skips: ({ isAwaited }) => isAwaited === false,
+          skips: isGivenUp,
           async change(flows, id) {
             const { mayTakeEffectTwice = [], keptKeys = [] } = await flows.rerun(id, {
               ...signedBy(by, reason),
@@ -71,14 +81,39 @@ export const BULK_RUN_ACTIONS = {
       await checkFilter(source, filter.status, CANCELLABLE);
     },
     run(source, { reason, ...filter }, by) {
-      const query = { status: CANCELLABLE, ...present(filter) };
-      return changeAll(source, query, {
+      return changeAll(source, cancelQuery(filter), {
         verb: "cancelled",
         change: (flows, id) => flows.cancel(id, signedBy(by, reason)),
       });
     },
   }),
 };
+
+async function retryQuery(
+  source: Source,
+  { show, ...filter }: Checked<typeof RUN_FILTER & typeof SHOW>,
+): Promise<RunQuery> {
+  const ids = show && (await unhandledRuns(source)).items.map(({ id }) => id);
+  return { parent: null, ...present({ ...filter, ids }), status: "failed" };
+}
+
+function cancelQuery(filter: Checked<typeof RUN_FILTER>): RunQuery {
+  return { status: CANCELLABLE, ...present(filter) };
+}
+
+function isGivenUp({ isAwaited }: RunSummary): boolean {
+  return isAwaited === false;
+}
+
+async function countRuns(source: Source, query: RunQuery, skips: (run: RunSummary) => boolean): Promise<BulkCount> {
+  const listed = await source.memo.get(
+    ["runs to change", query],
+    async () => (await source.runs()).list({ ...query, limit: RUNS_MAX }),
+    ({ length }) => RUN_KEPT_MS * length,
+  );
+  const skipped = listed.filter(skips).length;
+  return { total: listed.length - skipped, skipped, ...(listed.length === RUNS_MAX && { bound: "at least" }) };
+}
 
 async function checkFilter({ runs }: Source, status: string | undefined, allowed: readonly string[]): Promise<void> {
   if (status !== undefined) param.oneOf(allowed)("status", status);

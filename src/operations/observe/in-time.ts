@@ -19,6 +19,14 @@ export function briefly<Asker extends Pick<Source, "within">>(asker: Asker, left
   return { ...asker, within: { ...asker.within, timeoutMs } };
 }
 
+/** How long an overdue action is followed, if it reports no progress. */
+const OUTCOME_MS = 300_000;
+
+/** For the call that makes an action's change: it must not end while an operator still waits for its outcome. */
+export function untilOutcome({ within, onOverdue }: Pick<Source, "within" | "onOverdue">): Source["within"] {
+  return onOverdue === undefined ? within : { ...within, timeoutMs: Math.max(within.timeoutMs, OUTCOME_MS) };
+}
+
 interface ProgressWatch {
   /** The source to give to the action. */
   readonly source: Source;
@@ -33,7 +41,7 @@ export function watchProgress(source: Source): ProgressWatch {
     source.onProgress?.(progress);
   };
   const wait = <Value>(what: string, answer: Promise<Value>): Promise<Value> =>
-    inTime(source, what, answer).catch((error: unknown) => {
+    inTime({ ...source, within: untilOutcome(source) }, what, answer).catch((error: unknown) => {
       if (!hasProgressed || codeOf(error) !== "WAIT_TIMED_OUT") throw error;
       hasProgressed = false;
       return wait(what, answer);

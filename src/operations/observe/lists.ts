@@ -9,6 +9,8 @@ export interface Window<Item> {
   readonly hasMore: boolean;
   /** Of the whole list; null where it is not counted. */
   readonly total: number | null;
+  /** Only a part of the list was read, and `total` counts that part. */
+  readonly isCut?: boolean;
 }
 
 export type Range = Checked<typeof WINDOW>;

@@ -4,7 +4,7 @@ import { ACTOR_HISTORY_READINGS } from "./actor-history.js";
 import { ACTOR_ACTIONS, ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
 import { BULK_ACTOR_ACTIONS, BULK_ACTOR_READINGS } from "./bulk-actors.js";
-import { BULK_RUN_ACTIONS } from "./bulk-runs.js";
+import { BULK_RUN_ACTIONS, BULK_RUN_READINGS } from "./bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
 import { FEATURE_READINGS } from "./features.js";
 import { LIVE_READINGS } from "./live-actors.js";
@@ -26,6 +26,7 @@ export const READINGS = {
   ...TREND_READINGS,
   ...GROUP_READINGS,
   ...RUN_READINGS,
+  ...BULK_RUN_READINGS,
   ...SCHEDULE_READINGS,
   ...NODE_READINGS,
   ...MACHINE_READINGS,

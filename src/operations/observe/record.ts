@@ -5,6 +5,7 @@ import { type ActionRecord, nodeOperations } from "../../tree/node/operating/nod
 import { sendableText } from "../../tree/protocol/fields.js";
 import { inTime, watchProgress } from "./in-time.js";
 import type { Action, Effect, Source } from "./source.js";
+import { unconfirmed, UnknownOutcomeError } from "./unknown-outcome.js";
 
 interface Deed {
   readonly name: string;
@@ -53,7 +54,8 @@ export async function runRecorded(source: Source, action: Action, deed: Deed): P
   await check(source, action, deed);
   const done = await run(source, action, deed);
   const problem = await recordEffect(source, action, deed, done);
-  return problem === "" ? done : { ...done, effect: `${done.effect}; it could not be recorded: ${problem}` };
+  if (problem === "") return done;
+  return { ...done, effect: `${done.effect}; it could not be recorded: ${problem}`, isRecorded: false };
 }
 
 /** A change that was sent cannot be called back, so none is sent to a service that does not answer. */
@@ -77,13 +79,26 @@ async function run(source: Source, action: Action, deed: Deed): Promise<Effect> 
     if (hasFailed(error) && isNews) void record(source, deed, { done: false, text: reasonOf(error) });
   };
   running.catch(recordIfFailed);
+  using _ = reportOverdue(source, action, deed);
   try {
-    return await watch.inTime(`${deed.name}, which may still take effect,`, running);
+    return await watch.inTime("its answer", running);
   } catch (error) {
-    if (!hasFailed(error)) void record(source, deed, { done: null, text: reasonOf(error) });
+    if (hasFailed(error)) throw error;
+    void record(source, deed, { done: null, text: unconfirmed(reasonOf(error)) });
     running.then((done) => recordEffect(source, action, deed, done)).catch(() => {});
-    throw error;
+    throw new UnknownOutcomeError(deed.name, error);
   }
+}
+
+/** The record does not wait for the outcome, because this process may end before that. */
+function reportOverdue(source: Source, action: Action, deed: Deed): Disposable | null {
+  const { endpoint, within, onOverdue } = source;
+  if (onOverdue === undefined) return null;
+  const timer = endpoint.clock.setTimeout(() => {
+    if (action.isRecordedByNode !== true) void record(source, deed, { done: null, text: "it is still running" });
+    onOverdue();
+  }, within.timeoutMs);
+  return { [Symbol.dispose]: () => endpoint.clock.clearTimeout(timer) };
 }
 
 function hasFailed(error: unknown): boolean {

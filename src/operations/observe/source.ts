@@ -19,6 +19,8 @@ export interface Source {
   readonly memo: Memo;
   /** Receives the progress of a bulk action. */
   readonly onProgress?: ((progress: { readonly count: number; readonly total: number }) => void) | undefined;
+  /** Is called when an action has outlasted its timeout. With it, the wait for the outcome goes on. */
+  readonly onOverdue?: (() => void) | undefined;
 }
 
 export interface Reading<Of extends Params = Params, Value = unknown> {
@@ -31,6 +33,8 @@ export interface Reading<Of extends Params = Params, Value = unknown> {
 export interface Effect {
   /** One sentence for people. */
   readonly effect: string;
+  /** Present if the root could not record the action. */
+  readonly isRecorded?: false;
 }
 
 export interface Action<Of extends Params = Params, Done extends Effect = Effect> {

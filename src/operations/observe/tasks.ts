@@ -2,15 +2,18 @@
 import { COMPLETED_LATE } from "../../../machines/tasks/links/tables.js";
 import type { TaskQueue, TasksHealth, TasksStats, TaskSummary } from "../../../machines/tasks/descriptions.js";
 import { describeNeed, type Needs } from "../../../machines/tasks/fitting.js";
-import { TASK_STATES } from "../../../machines/tasks/task.js";
+import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
+import { sumByType } from "../../../machines/tasks/type-counts.js";
 import { WrongStateError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { tasksHealth } from "../../coordination/client/job-health.js";
 import { slowQueues, tasks, unhandledTasks } from "../../tasks/tasks.js";
-import { mapped, type Range, readWindow, windowOf } from "./lists.js";
+import type { BulkCount } from "./bulk-count.js";
+import { mapped, type Range, readWindow, tally, windowOf } from "./lists.js";
 import { LIMIT_MAX, param, present, WINDOW } from "./params.js";
 import { payload, shownError, stepOf } from "./payloads.js";
 import { reading, serviceAction, type Source } from "./source.js";
+import { askTypeCounts, keptMatches, LISTED_MAX, type ListFilter } from "./task-counts.js";
 import { SHOW } from "./unhandled-runs.js";
 import { counted, signedBy } from "./words.js";
 
@@ -26,14 +29,47 @@ const TASKS_PER_MS = 20;
 const ROWS_PER_MS = 500;
 const UNHANDLED_KEPT_MS = 10;
 const QUEUES_SEARCHED_MAX = 1_000;
+const UNFINISHED: readonly TaskState[] = ["delayed", "limited", "waiting", "running"];
 const QUEUES = { type: FILTER.type, show: param.optional(param.oneOf(["unrunnable"] as const)), ...WINDOW };
 
 export const TASK_READINGS = {
   board: reading({ type: FILTER.type }, (source, { type }) => statsOfType(source, type)),
 
-  /** `show` replaces the filter. */
+  /** `isPartial`: only the newest tasks were counted. */
+  taskStates: reading({ type: FILTER.type, capability: FILTER.capability }, async (source, filter) => {
+    if (filter.capability === undefined)
+      return { counts: (await statsOfType(source, filter.type)).tasks, isPartial: false };
+    const { items, isPartial } = await keptMatches(source, filter);
+    const states = items.map(({ state }) => state);
+    return { counts: tally(TASK_STATES, states), isPartial };
+  }),
+
+  /** The types of the tasks that match, the most frequent first. */
+  taskTypes: reading({ state: FILTER.state, capability: FILTER.capability, ...SHOW }, async (source, filter) => {
+    if ((filter.capability ?? filter.show) !== undefined) {
+      const { items, isPartial } = await keptMatches(source, filter);
+      return { types: sumByType(items.map(({ type }) => ({ type, count: 1 }))), isPartial };
+    }
+    const stats = await statsOf(source);
+    const count = () => askTypeCounts(source, filter.state);
+    const types = await source.memo.get(["task types", filter.state], count, () => countVisited(stats) / TASKS_PER_MS);
+    return { types, isPartial: false };
+  }),
+
+  /** What `task.retryMany` would change. */
+  retryableTasks: reading(FILTER, (source, { state = "dead", ...filter }) =>
+    countRetryable(source, { ...filter, state }),
+  ),
+
+  /** What `task.cancelMany` would change. */
+  cancellableTasks: reading(FILTER, countCancellable),
+
+  /** `show` replaces the state and the capability. */
   tasks: reading({ ...FILTER, ...SHOW, ...WINDOW }, async (source, { show, ...wanted }) => {
-    if (show !== undefined) return mapped(windowOf(await keptUnhandledTasks(source), wanted), withActions);
+    if (show !== undefined) {
+      const { items, isPartial } = await keptMatches(source, { show, type: wanted.type });
+      return { ...mapped(windowOf(items, wanted), withActions), isCut: isPartial };
+    }
     const stats = await statsOf(source);
     const ofType = wanted.type === undefined ? stats : await statsOfType(source, wanted.type);
     const inState = wanted.state === undefined ? sizeOf(ofType) : ofType.tasks[wanted.state];
@@ -173,7 +209,28 @@ export const TASK_ACTIONS = {
   }),
 };
 
-/** The oldest first. The overview's count and its list share one answer. */
+async function countRetryable(source: Source, filter: ListFilter & { readonly state: TaskState }): Promise<BulkCount> {
+  const inState = (await statsOfType(source, filter.type)).tasks[filter.state];
+  if (filter.capability === undefined && inState >= LISTED_MAX) return { total: inState, bound: "up to" };
+  const { items, isPartial } = await keptMatches(source, filter);
+  const isRetried = ({ type, isAwaited }: TaskSummary): boolean =>
+    isAwaited !== false && (type !== COMPLETED_LATE || filter.type === COMPLETED_LATE);
+  const total = items.filter(isRetried).length;
+  return { total, skipped: items.length - total, ...(isPartial && { bound: "at least" }) };
+}
+
+async function countCancellable(source: Source, filter: ListFilter): Promise<BulkCount> {
+  const states = UNFINISHED.filter((state) => state === (filter.state ?? state));
+  if (filter.capability === undefined) {
+    const stats = await statsOfType(source, filter.type);
+    return { total: states.reduce((sum, state) => sum + stats.tasks[state], 0) };
+  }
+  const lists = await Promise.all(states.map((state) => keptMatches(source, { ...filter, state })));
+  const total = lists.reduce((sum, { items }) => sum + items.length, 0);
+  return { total, ...(lists.some(({ isPartial }) => isPartial) && { bound: "at least" }) };
+}
+
+/** The oldest first, as many as the overview counts. */
 export function keptUnhandledTasks({ endpoint, memo }: Source): Promise<readonly TaskSummary[]> {
   return memo.get(
     ["unhandled tasks"],

@@ -2,7 +2,8 @@
 import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import type { ActionName, ActionParams, Done, Read, ReadingName, ReadingParams } from "../../observe/model.js";
-import { TOKEN_HEADER } from "../wire.js";
+import { type ActionEvent, TOKEN_HEADER } from "../wire.js";
+import { eventsOf } from "./events.js";
 import { judgeToken, token } from "./token.js";
 
 /** When a reading that has not come makes the last one stale. */
@@ -21,6 +22,8 @@ export interface Failure {
   readonly code?: string;
   /** Missing when no answer came. */
   readonly status?: number;
+  /** Present if an action may take effect all the same. */
+  readonly outcome?: "unknown";
 }
 
 /** Whether the server does not let this browser in. */
@@ -44,10 +47,37 @@ export async function request(query: Readonly<Record<string, string>>, init: Req
   throw Object.assign(new Error(`the server answered with status ${status}`), body?.error, { status });
 }
 
+/** What is known of an action that has not ended. */
+export type Running = Extract<ActionEvent, { readonly kind: "progress" | "overdue" }>;
+
 /** @throws Failure */
-export async function act<Name extends ActionName>(name: Name, params: ActionParams<Name>): Promise<Done<Name>> {
-  const sent = request({ act: name }, { method: "POST", body: JSON.stringify(params) });
-  return (await sent.finally(() => (acted.value += 1))).json() as Promise<Done<Name>>;
+export async function act<Name extends ActionName>(
+  name: Name,
+  params: ActionParams<Name>,
+  onRunning: (news: Running) => void,
+): Promise<Done<Name>> {
+  const end = await followAction(name, JSON.stringify(params), onRunning).finally(() => (acted.value += 1));
+  if (end.kind === "failed") throw Object.assign(new Error(), end.failure);
+  return end.done as Done<Name>;
+}
+
+async function followAction(name: string, body: string, onRunning: (news: Running) => void) {
+  try {
+    const response = await request({ act: name, follow: "outcome" }, { method: "POST", body });
+    for await (const events of eventsOf<ActionEvent>(response)) {
+      for (const event of events) {
+        if (event.kind === "done" || event.kind === "failed") return event;
+        onRunning(event);
+      }
+    }
+    throw new Error("no answer came");
+  } catch (error) {
+    // The handler's own errors have a code. A proxy that gives up may have passed the request on.
+    const { message, code, status = 500 } = error as Failure;
+    if (code !== undefined || status < 500) throw error;
+    const unknown = `the outcome of ${name} is unknown, and it may still take effect: ${message}`;
+    throw Object.assign(new Error(unknown), { outcome: "unknown" });
+  }
 }
 
 /** With both a value and a failure, the value is stale. */
@@ -56,6 +86,8 @@ export interface Live<Value> {
   /** When the value came. */
   readonly atMs?: number;
   readonly failure?: Failure | undefined;
+  /** The value belongs to earlier parameters, such as the filter before this one. */
+  readonly isOutdated?: boolean;
 }
 
 /** Reads again and again while the component is on a visible screen, `pauseMs` after each answer. */

@@ -1,11 +1,9 @@
 /** The filters of a kind's list of actors, and the buttons that act on all actors that match. */
 import type { Done } from "../../../observe/model.js";
-import { useReading } from "../api.js";
-import { count } from "../format.js";
 import { route, setQuery } from "../router.js";
 import { ActionButton } from "./action.js";
 import { Table } from "./layout.js";
-import { Loaded } from "./reading.js";
+import { Matches } from "./matches.js";
 import { Name, Prose } from "./services.js";
 
 type Filter = Readonly<Record<"state" | "status" | "index" | "updatedSince" | "updatedBefore", string | undefined>>;
@@ -62,6 +60,9 @@ export function BulkActors({ kind, filter }: { kind: string; filter: Filter }) {
   if (given.length === 0) return null;
   const text = given.map(([name, value]) => `${LABELS[name as keyof Filter]} ${value}`).join(", ");
   const target = `${kind} actors with ${text}`;
+  const preview = (verb: string) => (
+    <Matches reading="actorCount" params={{ kind, ...filter }} verb={verb} noun="actor" />
+  );
   return (
     <>
       {filter.status === "paused" && (
@@ -71,8 +72,8 @@ export function BulkActors({ kind, filter }: { kind: string; filter: Filter }) {
           target={target}
           params={(form) => ({ kind, ...filter, discard: form.has("discard") })}
           result={failures}
+          preview={preview("resume")}
         >
-          <Matches kind={kind} filter={filter} />
           <p>Each one tries again what has failed. Fix the cause first, or they will be paused again.</p>
           <label class="row">
             <input type="checkbox" name="discard" />
@@ -86,8 +87,8 @@ export function BulkActors({ kind, filter }: { kind: string; filter: Filter }) {
         target={target}
         params={{ kind, ...filter }}
         result={failures}
+        preview={preview("delete")}
       >
-        <Matches kind={kind} filter={filter} />
         <p>Each one is deleted with its timers, and its invocations are stopped. This cannot be undone.</p>
       </ActionButton>
     </>
@@ -101,6 +102,7 @@ export function MigrateAll({ kind }: { kind: string }) {
       label="Migrate all"
       target={`${kind} actors`}
       params={{ kind }}
+      preview={<Matches reading="migratableActors" params={{ kind }} verb="migrate" noun="actor" />}
       result={failures}
     >
       <p>
@@ -108,19 +110,6 @@ export function MigrateAll({ kind }: { kind: string }) {
         invocations that the migration adds then start.
       </p>
     </ActionButton>
-  );
-}
-
-function Matches({ kind, filter }: { kind: string; filter: Filter }) {
-  const live = useReading("actorCount", { kind, ...filter }, 5_000);
-  return (
-    <Loaded live={live}>
-      {({ total }) => (
-        <p>
-          Matching now, on all pages of the list: <b>{count(total)}</b>
-        </p>
-      )}
-    </Loaded>
   );
 }
 

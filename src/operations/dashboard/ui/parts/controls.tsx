@@ -1,5 +1,5 @@
 /** Controls that keep their value in the URL's query, and dialogs. */
-import { signal } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { route, setQuery } from "../router.js";
@@ -49,6 +49,19 @@ export function Choice({
       ))}
     </div>
   );
+}
+
+const blockers = signal(0);
+
+/** True while the screen does not yet show what an action would change. */
+export const areActionsBlocked = computed(() => blockers.value > 0);
+
+export function useBlockedActions(isBlocking: boolean): void {
+  useLayoutEffect(() => {
+    if (!isBlocking) return undefined;
+    blockers.value += 1;
+    return () => void (blockers.value -= 1);
+  }, [isBlocking]);
 }
 
 /** The open dialog. The frame draws it, so that it outlasts the row whose button opened it. */

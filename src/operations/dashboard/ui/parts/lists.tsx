@@ -7,16 +7,22 @@ import { toneOfState } from "../../../observe/words.js";
 import { type Live, useReading } from "../api.js";
 import { count } from "../format.js";
 import { href, route, setQuery } from "../router.js";
+import { useBlockedActions } from "./controls.js";
 import { Card, type Parent, Table, type TableProps } from "./layout.js";
-import { Loaded } from "./reading.js";
+import { isAwaited, Loaded } from "./reading.js";
 import { wordsOf } from "./services.js";
 
-/** As `useReading`, but the last value stays until the one for new parameters is there: nothing jumps, and the focus stays. */
+/**
+ * As `useReading`, but the last value stays until the one for new parameters is there: nothing jumps, and the focus stays.
+ * Meanwhile `Loaded` shows that it is outdated, and no action can begin.
+ */
 export function useSteady<Name extends ReadingName>(name: Name, params: ReadingParams<Name>): Live<Read<Name>> {
   const live = useReading(name, params);
   const last = useRef(live);
-  if (live.value !== undefined || live.failure !== undefined) last.current = live;
-  return last.current;
+  if (!isAwaited(live)) last.current = live;
+  const isOutdated = isAwaited(live) && last.current.value !== undefined;
+  useBlockedActions(isOutdated);
+  return isOutdated && live.failure === undefined ? { ...last.current, isOutdated } : live;
 }
 
 /** The window of the list whose offset has this name in the URL's query. */
@@ -30,14 +36,15 @@ export function hrefWith(changes: Readonly<Record<string, string>>): string {
   return href(screen, id, { ...query, ...changes });
 }
 
-export function Pager({ name, of: { items, offset, limit, hasMore, total } }: { name: string; of: Window<unknown> }) {
+export function Pager({ name, of }: { name: string; of: Window<unknown> }) {
+  const { items, offset, limit, hasMore, total, isCut = false } = of;
   if (offset === 0 && !hasMore) return null;
   const turn = (to: number) => () => setQuery({ [name]: to > 0 ? String(to) : "" });
   return (
     <span class="row pager">
       <span class="muted number">
         {items.length === 0 ? "None" : `${count(offset + 1)}–${count(offset + items.length)}`}
-        {total !== null && ` of ${count(total)}`}
+        {total !== null && ` of ${isCut ? "at least " : ""}${count(total)}`}
       </span>
       <button
         aria-label={`Previous ${name}`}
@@ -110,20 +117,32 @@ export function StateFilter({
 
 /** Filters a list of actors by the state of their machine, and takes it back to its first page. */
 export function StateSelect({ counts }: { counts: ReadonlyMap<string, number> }) {
-  const { state = "" } = route.value.query;
+  return <CountSelect name="state" list="after" counts={counts} />;
+}
+
+interface CountSelectProps {
+  readonly name: string;
+  readonly list: string;
+  readonly counts: ReadonlyMap<string, number>;
+  readonly suffix?: string;
+}
+
+/** Filters a list by a name of the query, and takes it back to its beginning. `suffix` follows each count. */
+export function CountSelect({ name, list, counts, suffix = "" }: CountSelectProps) {
+  const chosen = route.value.query[name] ?? "";
   return (
     <select
-      aria-label="Filter by state"
-      value={state}
-      onChange={({ currentTarget }) => setQuery({ state: currentTarget.value, after: "" })}
+      aria-label={`Filter by ${name}`}
+      value={chosen}
+      onChange={({ currentTarget }) => setQuery({ [name]: currentTarget.value, [list]: "" })}
     >
-      <option value="">All states</option>
-      {[...new Set([...counts.keys(), state])]
+      <option value="">All {name}s</option>
+      {[...new Set([...counts.keys(), chosen])]
         .filter(Boolean)
         .toSorted()
-        .map((path) => (
-          <option key={path} value={path}>
-            {path} ({count(counts.get(path) ?? 0)})
+        .map((each) => (
+          <option key={each} value={each}>
+            {`${each} (${count(counts.get(each) ?? 0)}${suffix})`}
           </option>
         ))}
     </select>

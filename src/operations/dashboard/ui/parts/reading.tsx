@@ -14,9 +14,14 @@ export interface LoadedProps<Value> {
   readonly children: (value: Value) => ComponentChildren;
 }
 
+/** Whether the server has yet to answer, with a value or with an error. */
+export function isAwaited({ value, failure }: Live<unknown>): boolean {
+  return value === undefined && failure?.status === undefined;
+}
+
 /** Draws the value once it is there, and says when it is stale. Its child is a plain function: it may use no hooks. */
 export function Loaded<Value>({ live, children }: LoadedProps<Value>) {
-  const { value, failure, atMs = 0 } = live;
+  const { value, failure, atMs = 0, isOutdated = false } = live;
   if (value === undefined)
     return failure ? (
       <Notice tone="warning">{failure.message}</Notice>
@@ -27,6 +32,11 @@ export function Loaded<Value>({ live, children }: LoadedProps<Value>) {
     );
   return (
     <>
+      {isOutdated && (
+        <p class="loading" role="status" aria-busy="true">
+          Loading…
+        </p>
+      )}
       {failure && !whyStale.value ? (
         <Notice tone="warning">
           Stale since {time(atMs)}: {failure.message}

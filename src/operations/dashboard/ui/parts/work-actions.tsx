@@ -1,5 +1,6 @@
 /** Buttons that act on more than one id: bulk retry and cancel, pausing a task type, and sending a signal. */
 import { ActionButton, Field, jsonOf } from "./action.js";
+import { Matches } from "./matches.js";
 
 type Filter = Readonly<Record<string, string | undefined>>;
 
@@ -14,6 +15,13 @@ const MEANINGS = {
   "run.cancelMany": "Every matching run that has not ended is cancelled for good, and its undo steps run.",
 };
 
+const COUNTS = {
+  "task.retryMany": "retryableTasks",
+  "task.cancelMany": "cancellableTasks",
+  "run.retryMany": "retryableRuns",
+  "run.cancelMany": "cancellableRuns",
+} as const;
+
 /** Acts on every task or run that matches the list's filter, on all of its pages. */
 function Bulk({ kind, isRetry, filter }: { kind: "task" | "run"; isRetry: boolean; filter: Filter }) {
   const given = Object.entries(filter).flatMap(([name, value]) => (value ? [`${name} ${value}`] : []));
@@ -21,11 +29,11 @@ function Bulk({ kind, isRetry, filter }: { kind: "task" | "run"; isRetry: boolea
   const name = `${kind}.${isRetry ? "retryMany" : "cancelMany"}` as const;
   const target = `${kind}s with ${given.join(", ")}`;
   const params = (form: FormData) => ({ ...filter, ...(form.has("keepKeys") && { keepKeys: true }) });
+  const preview = <Matches reading={COUNTS[name]} params={filter} verb={isRetry ? "retry" : "cancel"} noun={kind} />;
+  const label = isRetry ? "Retry all" : "Cancel all";
   return (
-    <ActionButton name={name} label={isRetry ? "Retry all" : "Cancel all"} target={target} params={params}>
-      <p>
-        {MEANINGS[name]} This includes {kind}s on other pages of the list.
-      </p>
+    <ActionButton name={name} label={label} target={target} params={params} preview={preview}>
+      <p>{MEANINGS[name]}</p>
       {name === "run.retryMany" && (
         <label class="row">
           <input type="checkbox" name="keepKeys" />

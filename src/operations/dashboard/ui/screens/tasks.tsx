@@ -4,8 +4,8 @@ import type { Owned } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { count, duration } from "../format.js";
 import { Badge, Card, Facts, Heading, TableCard, Time } from "../parts/layout.js";
-import { ActiveFilters, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
-import { ExplainButton } from "../parts/reading.js";
+import { ActiveFilters, CountSelect, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
+import { ExplainButton, Loaded } from "../parts/reading.js";
 import {
   Actions,
   age,
@@ -26,7 +26,7 @@ import { href, type Route } from "../router.js";
 
 /** With a filter, the list that it filters is all there is, after the reasons why its tasks wait. */
 export function TasksScreen({ query }: Route) {
-  const { type, state, show } = query;
+  const { type, state, capability, show } = query;
   const live = useSteady("board", { type });
   const paused = useSteady("pausedTypes", { limit: 200 }).value?.items ?? [];
   const isFiltered = Boolean(query["state"] ?? query["type"] ?? query["capability"] ?? show);
@@ -39,7 +39,7 @@ export function TasksScreen({ query }: Route) {
       <Hosted live={live}>
         {({ tasks }) => (
           <>
-            <StateFilter counts={tasks} name="state" list="tasks" />
+            {capability ? <StatesWith query={query} /> : <StateFilter counts={tasks} name="state" list="tasks" />}
             {(show === "paused" || (paused.length > 0 && !show)) && <PausedTypes />}
             {show === "unrunnable" && <Queues show={show} />}
             {!isFiltered && (
@@ -64,6 +64,27 @@ function Load({ board: { unrunnable, used, slots, longestWaitMs } }: { board: Re
       {unrunnable > 0 && <Badge tone="bad">{count(unrunnable)} cannot run</Badge>}
       {count(used)} of {count(slots)} slots in use{longestWaitMs > 0 && ` · longest wait ${duration(longestWaitMs)}`}
     </>
+  );
+}
+
+function StatesWith({ query: { type, capability } }: Pick<Route, "query">) {
+  return (
+    <Loaded live={useSteady("taskStates", { type, capability })}>
+      {({ counts, isPartial }) => (
+        <>
+          <StateFilter counts={counts} name="state" list="tasks" />
+          {isPartial && <p class="muted">The counts cover the newest 10,000 tasks with this capability.</p>}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function TypeSelect({ query: { state, capability, show } }: Pick<Route, "query">) {
+  const { types = [], isPartial } = useReading("taskTypes", { state, capability, show }).value ?? {};
+  const counts = new Map(types.map((each) => [each.type, each.count]));
+  return types.length === 0 ? null : (
+    <CountSelect name="type" list="tasks" counts={counts} suffix={isPartial ? "+" : ""} />
   );
 }
 
@@ -160,7 +181,8 @@ function Workers() {
   );
 }
 
-function Tasks({ query: { state, type, capability, show } }: Pick<Route, "query">) {
+function Tasks({ query }: Pick<Route, "query">) {
+  const { state, type, capability, show } = query;
   const live = useSteady("tasks", { state, type, capability, show, ...rangeOf("tasks") });
   return (
     <List
@@ -186,7 +208,8 @@ function Tasks({ query: { state, type, capability, show } }: Pick<Route, "query"
       }}
     >
       <ActiveFilters names={["state", "type", "capability", "show"]} list="tasks" />
-      <BulkTasks filter={{ state, type, capability }} />
+      <TypeSelect query={query} />
+      {live.value && <BulkTasks filter={show ? { state: "dead", type } : { state, type, capability }} />}
     </List>
   );
 }
