@@ -1,0 +1,39 @@
+/** A node answers `drain` at once. A script that stops the node next must first know that the accepted calls have ended. */
+import { sleep } from "../../base/async/sleep.js";
+import { WrongStateError } from "../../base/errors.js";
+import { type NodeDetail, nodeOperations } from "../../tree/node/operating/node-operations.js";
+import { NODE_ACTIONS } from "./nodes.js";
+import type { Action, Source } from "./source.js";
+
+const POLL_MS = 100;
+const BEGIN = NODE_ACTIONS["node.drain"];
+
+/** As `node.drain`, but it ends with the node's last call, and accepts a node that drains already. */
+export const drainAndWait: Action<typeof BEGIN.params> = {
+  ...BEGIN,
+  async run(source, params, who) {
+    const { path } = params;
+    await BEGIN.run(source, params, who).catch(async (error: unknown) => {
+      if (!(error instanceof WrongStateError) || !(await detailOf(source, path)).draining) throw error;
+    });
+    await untilDrained(source, path);
+    return { effect: `${path}: it has finished its calls, and refuses new ones until it is restarted` };
+  },
+};
+
+/** A node whose actors still finish their promises does not report `draining` yet. */
+async function untilDrained(source: Source, path: string): Promise<void> {
+  let hasBegun = false;
+  for (;;) {
+    const { draining, totals } = await detailOf(source, path);
+    if (draining && totals.running + totals.queued === 0) return;
+    if (hasBegun && !draining)
+      throw new WrongStateError(`${path} was restarted during its drain, and takes calls again`);
+    hasBegun = draining;
+    await sleep(source.endpoint.clock, POLL_MS, source.within.signal);
+  }
+}
+
+function detailOf({ endpoint, within }: Source, path: string): Promise<NodeDetail> {
+  return endpoint.call(path, nodeOperations.detail, undefined, within);
+}
