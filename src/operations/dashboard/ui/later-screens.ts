@@ -2,5 +2,6 @@
 export { MachineSequenceScreen } from "./screens/machine-sequence.js";
 export { RunScreen } from "./screens/run.js";
 export { SchedulesScreen } from "./screens/schedules.js";
+export { TaskScreen, TasksScreen } from "./screens/tasks.js";
 export { WorkflowsScreen } from "./screens/workflows.js";
 export { GroupScreen, WorkstreamsScreen } from "./screens/workstreams.js";

@@ -13,7 +13,6 @@ import { MachineScreen } from "./screens/machine.js";
 import { MachinesScreen } from "./screens/machines.js";
 import { NodeScreen } from "./screens/node.js";
 import { FirstScreen } from "./screens/overview/overview.js";
-import { TaskScreen, TasksScreen } from "./screens/tasks.js";
 import { TreeScreen } from "./screens/tree.js";
 import { replicaPool } from "./tree.js";
 
@@ -31,8 +30,8 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
   tree: { view: TreeScreen, title: "Tree", icon: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4" },
   node: { view: NodeScreen, under: "tree" },
   agreement: { view: AgreementScreen, title: "Coordination", icon: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2" },
-  tasks: { view: TasksScreen, title: "Tasks", icon: "M3 7l2 2 4-4M3 17l2 2 4-4M13 7h8M13 17h8" },
-  task: { view: TaskScreen, under: "tasks" },
+  tasks: { view: laterScreen("TasksScreen"), title: "Tasks", icon: "M3 7l2 2 4-4M3 17l2 2 4-4M13 7h8M13 17h8" },
+  task: { view: laterScreen("TaskScreen"), under: "tasks" },
   workstreams: {
     view: laterScreen("WorkstreamsScreen"),
     title: "Workstreams",
