@@ -129,6 +129,19 @@ test("an action that the log does not confirm is recorded at once as undecided, 
   expect(await recorded()).toEqual([undecided, "task.cancel x: task x is cancelled"]);
 });
 
+test("an operator who follows an action learns that it is overdue, and then its effect", async () => {
+  const { world, observer, stall, resume, recorded } = await stallingTree();
+  stall("cancelled it");
+  let isOverdue = false;
+  const acting = observer.act("task.cancel", { id: "x" }, { ...ADA, onOverdue: () => (isOverdue = true) });
+  await world.until(() => isOverdue, "the timeout", 2_000);
+  const undecided = "task.cancel x may have taken effect: it is still running";
+  expect(await recorded()).toEqual([undecided]);
+  await resume();
+  expect(await world.settle(acting)).toEqual({ effect: "task x is cancelled" });
+  expect(await recorded()).toEqual([undecided, "task.cancel x: task x is cancelled"]);
+});
+
 test("the keys of an input that cannot travel were quoted in the record", async () => {
   const { world, web, incidents } = await operatedTree();
   const input: unknown = JSON.parse('{ "hunter2": { "__proto__": 1 } }');
