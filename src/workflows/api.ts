@@ -92,7 +92,8 @@ export interface Workflows extends AsyncDisposable {
    */
   cancel(id: string, options?: CancelOptions & ChangeOptions): Promise<void>;
   /**
-   * Completes the step that waits for this signal, now or as soon as it waits. A second signal for that step is rejected.
+   * Completes the step that waits for this signal, now or as soon as it waits. A second signal for that step is rejected,
+   * and so is a value that breaks the signal's schema.
    *
    * @example
    * ```ts

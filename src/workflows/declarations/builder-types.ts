@@ -34,6 +34,8 @@ export interface DeclaredWorkflow<Types extends WorkflowTypes = WorkflowTypes> {
   readonly output: StandardSchemaV1 | null;
   /** The schema of each signal that has one. */
   readonly signals: ReadonlyMap<string, StandardSchemaV1>;
+  /** @internal The declared workflows that its steps run. */
+  readonly children?: readonly DeclaredWorkflow[];
   /** For the compiler alone: undefined at run time. */
   readonly types?: Types;
 }

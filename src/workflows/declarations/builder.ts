@@ -69,12 +69,12 @@ class Builder {
   }
 
   step(id: string, runner: StepRunner, fields?: unknown): Builder {
-    return this.#add({ ...fieldsOf(fields), id, ...runnerFields(runner) });
+    return this.#withChild(runner).#add({ ...fieldsOf(fields), id, ...runnerFields(runner) });
   }
 
   map(id: string, runner: StepRunner, over: unknown, fields?: unknown): Builder {
     const given = fieldsOf(fields);
-    return this.#add({
+    return this.#withChild(runner).#add({
       ...given,
       id,
       ...runnerFields(runner),
@@ -111,6 +111,11 @@ class Builder {
 
   build(): DeclaredWorkflow {
     return this.#finish({});
+  }
+
+  #withChild(runner: StepRunner): Builder {
+    if (!isDeclaredWorkflow(runner)) return this;
+    return new Builder({ ...this.#draft, children: [...(this.#draft.children ?? []), runner] });
   }
 
   #finish(more: Pick<WorkflowDefinition, "output">): DeclaredWorkflow {

@@ -15,6 +15,7 @@ import type { Workflows } from "../api.js";
 import type { ChangeOptions, RerunOptions } from "../change-options.js";
 import type { RunOptions } from "../orchestration/options.js";
 import type { DeclaredWorkflow, WorkflowTypes } from "./builder-types.js";
+import { CheckedValue } from "./checked-signal.js";
 import type { TypedRuns } from "./run-types.js";
 import { validateArgument } from "./validation.js";
 
@@ -60,8 +61,10 @@ export function typedWrites<Types extends WorkflowTypes>(
 ): Pick<TypedRuns<Types>, "start" | "signal"> {
   return {
     start: async (input, options = {}) => flows.start(definitionOf(), await withInput(declared, input, options)),
-    signal: async (id: string, signal: string, value?: unknown, options?: ChangeOptions) =>
-      flows.signal(id, signal, await validateArgument("value", declared.signals.get(signal) ?? null, value), options),
+    signal: async (id: string, signal: string, value?: unknown, options?: ChangeOptions) => {
+      const valid = await validateArgument("value", declared.signals.get(signal) ?? null, value);
+      await flows.signal(id, signal, new CheckedValue(declared.definition.name, valid), options);
+    },
   };
 }
 

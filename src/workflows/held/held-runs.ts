@@ -81,7 +81,9 @@ export class HeldRuns {
 
   /** Stores the run unless it exists. Returns null if it is no longer pending. */
   async create(run: NewHeldRun): Promise<PendingRun | null> {
-    const { node } = this.#orchestrator;
+    const { node, schemas } = this.#orchestrator;
+    if (isDeclaredWorkflow(run.workflow)) schemas.add(run.workflow);
+    if (schemas.hasUnstoredMarks) await schemas.storeMarks();
     const workflow = isDeclaredWorkflow(run.workflow) ? this.#definitionOf(run.workflow) : run.workflow;
     const wish = { ...run, workflow, variables: {}, parent: null, isStarted: false, allowMissingVariables: true };
     const store = async (meta: Meta | null): Promise<PendingRun | null> => {

@@ -14,6 +14,7 @@ import { codeOf, textOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { countLoss } from "../../tree/node/events/counted-losses.js";
 import type { Endpoint } from "../../tree/node/node.js";
+import { pendingCheck, type SignalValue } from "../declarations/checked-signal.js";
 import { wallMs } from "../execution/waiting.js";
 import {
   type QueuedSignal,
@@ -26,11 +27,13 @@ import {
 } from "../state/state-manager.js";
 import { needsPostgres } from "./creation.js";
 import { type Operation, runNotFound } from "./run-writer.js";
+import type { SignalSchemas } from "./signal-schemas.js";
 
 export interface SignalsPort {
   readonly node: Endpoint;
   readonly state: StateManager;
   readonly phase: string;
+  readonly schemas: SignalSchemas;
   write(id: string, operation: Omit<Operation, "caller">): Promise<void>;
   complain(error: unknown): void;
 }
@@ -38,13 +41,14 @@ export interface SignalsPort {
 interface SignalSender {
   readonly node: Pick<Endpoint, "clock">;
   readonly state: Pick<StateManager, "signals" | "checkWrite">;
+  readonly schemas?: SignalSchemas;
 }
 
 /** @throws InvalidOptionError, OrchestrationError if the run would reject the signal now */
 export async function queueSignal(
-  { node, state }: SignalSender,
+  { node, state, schemas }: SignalSender,
   transaction: SqlSession,
-  sent: Omit<QueuedSignal, "createdMs">,
+  { checkedFor, ...sent }: Omit<QueuedSignal, "createdMs"> & SignalValue,
   writes: readonly UserWrite[],
 ): Promise<void> {
   if (state.signals === undefined) throw needsPostgres();
@@ -53,7 +57,12 @@ export async function queueSignal(
   const stored = await scoped.load(sent.id);
   if (stored === null) throw runNotFound(sent.id);
   const run = new Run(stored.summary, stored);
-  const queued = { ...sent, createdMs: run.summary.createdMs };
+  const unchecked = pendingCheck(run, checkedFor);
+  let queued: QueuedSignal = { ...sent, createdMs: run.summary.createdMs };
+  // Asking another process would need a second connection, while the caller's transaction may hold the last one.
+  if (unchecked !== null && schemas?.has(unchecked) === true)
+    queued = { ...queued, value: await schemas.check(unchecked, sent.name, sent.value) };
+  else if (unchecked !== null) queued = { ...queued, unchecked };
   run.nowMs = wallMs(node.clock);
   advance(run);
   const outcome = apply(run, queued, signal);
@@ -83,10 +92,11 @@ async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSig
   const decoded = decodeRecord(stored);
   const { id, name, key } = decoded;
   try {
-    await port.write(id, { apply: (run) => apply(run, decoded, signalInTime), writes: [queue.removal(key)] }); // WQ1
+    const checked = await port.schemas.checkQueued(decoded);
+    await port.write(id, { apply: (run) => apply(run, checked, signalInTime), writes: [queue.removal(key)] }); // WQ1
   } catch (error) {
     if (codeOf(error) === SIGNAL_TAKEN) return;
-    if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND"].includes(codeOf(error))) throw error;
+    if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND", "INVALID_OPTION"].includes(codeOf(error))) throw error;
     if (!(await queue.remove(key))) return;
     const core = coreOf(port.node);
     const loss = { target: `the run ${id}`, type: `the committed signal ${name}`, count: 1, why: textOf(error) };

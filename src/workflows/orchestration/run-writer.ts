@@ -18,6 +18,7 @@ import { pauseAfterMs, wallMs } from "../execution/waiting.js";
 import { sleep } from "../../base/async/sleep.js";
 import type { Commit, CommitOutcome, StateManager, UserWrite } from "../state/state-manager.js";
 import type { RunEvictor } from "./run-evictor.js";
+import type { SignalSchemas } from "./signal-schemas.js";
 import { applySignalsInTime, hasOverdueSignalWait } from "./signals-in-time.js";
 
 export interface Operation {
@@ -44,6 +45,7 @@ export interface WriterPort {
   readonly signal: AbortSignal;
   /** Null unless ended runs may be deleted early for a new run. */
   readonly evictor: RunEvictor | null;
+  readonly schemas: SignalSchemas;
   complain(error: unknown): void;
 }
 
@@ -145,9 +147,10 @@ export class RunWriter {
     if (!isKnown && !isNew) await this.#load();
     const run = (this.#run ??= this.#create(batch));
     if (run === null) return this.#missing(batch);
-    const { clock, state } = this.#port;
+    const { clock, state, schemas } = this.#port;
     run.nowMs = wallMs(clock);
-    const removals = state.signals && hasOverdueSignalWait(run) ? await applySignalsInTime(run, state.signals) : []; // WQ3
+    const removals =
+      state.signals && hasOverdueSignalWait(run) ? await applySignalsInTime(run, state.signals, schemas) : []; // WQ3
     const results = this.#apply(run, batch);
     if (isKnown && results.some((result, place) => result !== true && batch[place]?.caller !== undefined))
       return this.#forget(); // WK4
