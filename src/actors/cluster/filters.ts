@@ -15,15 +15,23 @@ export const FILTER_FIELDS = [
   "updatedBeforeMs",
 ] as const;
 
+/** A key for tools whose users type an index filter, and so cannot know whether `zip=20017` is stored as a string. */
+export const INDEX_TEXTS = Symbol("index texts");
+
+/** An index filter that also matches each field's text, as it was typed. */
+export type TypedIndex = NonNullable<ActorFilter["index"]> & { readonly [INDEX_TEXTS]?: ActorFilter["indexTexts"] };
+
 /** @throws InvalidOptionError */
 export function filterOf(options: ActorCountOptions): ActorFilter {
   const { state, status, version, tags, index, updatedSinceMs: since, updatedBeforeMs: before } = options;
+  const indexTexts = (index as TypedIndex | undefined)?.[INDEX_TEXTS];
   return {
     ...(state !== undefined && { states: statesOf(state).map((path) => text("state", path)) }),
     ...(status !== undefined && { status: oneOf("status", status, ["active", "paused", "done"]) }),
     ...(version !== undefined && { version: text("version", version) }),
     ...(tags !== undefined && { tags: list("tags", tags).map((tag) => text("tags", tag)) }),
     ...(index !== undefined && { index: checkIndex(index) }),
+    ...(indexTexts !== undefined && { indexTexts }),
     // Stored times are whole, so rounding up keeps both comparisons exact.
     ...(since !== undefined && { updatedSinceMs: Math.ceil(instant("updatedSinceMs", since)) }),
     ...(before !== undefined && { updatedBeforeMs: Math.ceil(instant("updatedBeforeMs", before)) }),
@@ -35,7 +43,7 @@ function checkIndex(index: NonNullable<ActorFilter["index"]>): NonNullable<Actor
     const isValid = value === null || typeof value === "boolean" || typeof value === "string" || Number.isFinite(value);
     if (!isValid) throw new InvalidOptionError(`index.${name}`, value, "a string, a finite number, a boolean or null");
   }
-  return { ...index };
+  return Object.fromEntries(Object.entries(index));
 }
 
 /** @throws InvalidOptionError */

@@ -13,8 +13,14 @@ export function matches(actor: Filtered, filter: ActorFilter): boolean {
     (updatedBeforeMs === undefined || actor.updatedAtMs < updatedBeforeMs) &&
     states.every((state) => actor.states.includes(state)) &&
     tags.every((tag) => actor.tags.includes(tag)) &&
-    Object.entries(index).every(([field, value]) => actor.index[field] === value)
+    Object.entries(index).every(
+      ([field, value]) => actor.index[field] === value || isIndexText(filter, field, actor.index[field]),
+    )
   );
+}
+
+function isIndexText({ indexTexts }: ActorFilter, field: string, value: unknown): boolean {
+  return typeof value === "string" && indexTexts?.[field] === value;
 }
 
 /** Whether the filter has any condition. An empty list or object is none. */
@@ -33,6 +39,7 @@ const FIELD_CHECKS = new Map<string, (value: unknown) => boolean>([
   ["states", Array.isArray],
   ["tags", Array.isArray],
   ["index", isObject],
+  ["indexTexts", isObject],
   ["updatedSinceMs", Number.isFinite],
   ["updatedBeforeMs", Number.isFinite],
 ]);

@@ -297,6 +297,8 @@ export interface ActorFilter {
   readonly states?: readonly string[];
   readonly tags?: readonly string[];
   readonly index?: Readonly<Record<string, IndexValue>>;
+  /** @internal For some fields of `index`, a string that matches too. */
+  readonly indexTexts?: Readonly<Record<string, string>>;
   /** The lowest `updatedAtMs`. */
   readonly updatedSinceMs?: number;
   /** Above the highest `updatedAtMs`. */

@@ -1,16 +1,23 @@
 /** The filter of actors as operators type it, for the list and for the bulk actions. */
 import type { ActorCountOptions } from "../../actors/cluster/api.js";
+import { INDEX_TEXTS, type TypedIndex } from "../../actors/cluster/filters.js";
 import type { IndexValue } from "../../actors/state/state.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { list } from "../../base/option-checks.js";
 import { type Checked, param, present } from "./params.js";
 import { isShownWhole, type PayloadPolicy } from "./payloads.js";
 
-const INDEX_RULE = 'pairs of a name and a value, such as region=north, tier=2 or zip="10115"';
+const INDEX_RULE = 'pairs of a name and a value, such as region=north, tier=2 or note="a, b"';
 /** A quoted value may contain commas. */
 const PAIR = /(?:"(?:[^"\\]|\\.)*"|[^,])+/g;
 const JSON_SCALAR = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?|".*")$/s;
 const TIME = /^(\d{4}-\d\d-\d\d)(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
+
+interface TypedField {
+  readonly field: string;
+  readonly text: string;
+  readonly value: IndexValue;
+}
 
 export const ACTOR_FILTER = {
   state: param.optional(param.text),
@@ -37,22 +44,26 @@ export function assertMayFilter({ index = {} }: Partial<CheckedFilter>, policy: 
 }
 
 /** Takes `name=value` pairs as a list, or as one string with commas between them. */
-function indexParam(name: string, given: string | readonly string[]): Readonly<Record<string, IndexValue>> {
+function indexParam(name: string, given: string | readonly string[]): TypedIndex {
   const pairs = typeof given === "string" ? (param.text(name, given).match(PAIR) ?? []) : list(name, given);
-  const fields = new Map(pairs.map((pair) => fieldOf(name, param.text(name, pair))));
+  const parsed = pairs.map((pair) => fieldOf(name, param.text(name, pair)));
+  const fields = new Map(parsed.map(({ field, value }) => [field, value]));
   if (fields.size === 0) throw new InvalidOptionError(name, given, INDEX_RULE);
   if (fields.size < pairs.length) throw new InvalidOptionError(name, given, "pairs with different names");
-  return Object.fromEntries(fields);
+  const texts = parsed
+    .filter(({ value }) => typeof value !== "string")
+    .map(({ field, text }) => [field, text] as const);
+  return { ...Object.fromEntries(fields), ...(texts.length > 0 && { [INDEX_TEXTS]: Object.fromEntries(texts) }) };
 }
 
-/** A value that is a JSON number, boolean, null or string has that type. Any other value is a string. */
-function fieldOf(name: string, pair: string): readonly [string, IndexValue] {
+/** A text that is a JSON number, boolean, null or string gives a value of that type. Any other text is a string. */
+function fieldOf(name: string, pair: string): TypedField {
   const place = pair.indexOf("=");
-  const [field, value] = [pair.slice(0, place).trim(), pair.slice(place + 1).trim()];
-  if (place === -1 || field === "" || field === "__proto__" || value === "")
+  const [field, text] = [pair.slice(0, place).trim(), pair.slice(place + 1).trim()];
+  if (place === -1 || field === "" || field === "__proto__" || text === "")
     throw new InvalidOptionError(name, pair, INDEX_RULE);
   try {
-    return [field, JSON_SCALAR.test(value) ? (JSON.parse(value) as IndexValue) : value];
+    return { field, text, value: JSON_SCALAR.test(text) ? (JSON.parse(text) as IndexValue) : text };
   } catch {
     throw new InvalidOptionError(name, pair, INDEX_RULE);
   }

@@ -1,5 +1,6 @@
 /** The filter of actors, as operators type it into the dashboard or the command line. */
 import { expect, it } from "vitest";
+import { INDEX_TEXTS } from "../../../src/actors/cluster/filters.js";
 import { ACTOR_FILTER, countOptionsOf } from "../../../src/operations/observe/actor-filter.js";
 import { checkParams } from "../../../src/operations/observe/params.js";
 
@@ -7,7 +8,15 @@ const parsed = (given: object) => countOptionsOf(checkParams(ACTOR_FILTER, given
 
 it("reads the types of index values, and times with their zone", () => {
   expect(parsed({ index: 'region=north, tier=2,zip="10115", note="a, b", gift=false, sku=007', state: "" })).toEqual({
-    index: { region: "north", tier: 2, zip: "10115", note: "a, b", gift: false, sku: "007" },
+    index: {
+      region: "north",
+      tier: 2,
+      zip: "10115",
+      note: "a, b",
+      gift: false,
+      sku: "007",
+      [INDEX_TEXTS]: { tier: "2", gift: "false" },
+    },
   });
   expect(
     parsed({ index: ["name=a, b=c"], updatedSince: "1970-01-02", updatedBefore: "1970-01-01T02:00+01:00" }),

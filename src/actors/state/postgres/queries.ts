@@ -108,7 +108,7 @@ class Conditions {
     if (version !== undefined) this.add("version = ?", toText(version));
     if (states.length > 0) this.add("states @> ?::jsonb", toJson(states));
     if (tags.length > 0) this.add("tags @> ?::jsonb", toJson(tags));
-    if (Object.keys(index).length > 0) this.add("fields @> ?::jsonb", toJson(index));
+    this.#addIndex(index, new Map(Object.entries(filter.indexTexts ?? {})));
     if (updatedSinceMs !== undefined) this.add("updated_at_ms >= ?::bigint", updatedSinceMs);
     if (updatedBeforeMs !== undefined) this.add("updated_at_ms < ?::bigint", updatedBeforeMs);
   }
@@ -120,5 +120,16 @@ class Conditions {
   add(condition: string, value: unknown): void {
     const place = this.values.push(value);
     this.#parts.push(condition.replace("?", () => `$${place}`));
+  }
+
+  #addIndex(index: NonNullable<ActorFilter["index"]>, texts: ReadonlyMap<string, string>): void {
+    const exact = Object.entries(index).filter(([field]) => !texts.has(field));
+    if (exact.length > 0) this.add("fields @> ?::jsonb", toJson(Object.fromEntries(exact)));
+    for (const [field, value] of Object.entries(index)) {
+      const text = texts.get(field);
+      if (text === undefined) continue;
+      const last = this.values.push(toJson({ [field]: value }), toJson({ [field]: text }));
+      this.#parts.push(`(fields @> $${last - 1}::jsonb or fields @> $${last}::jsonb)`);
+    }
   }
 }
