@@ -110,6 +110,8 @@ export interface StepExplanation {
   readonly id: string;
   readonly status: StepStatus;
   readonly explanation: string;
+  /** @internal The runs that the explanation names: the step's running child, the child for which that waits, and so on. */
+  readonly childRuns?: readonly string[];
 }
 
 export interface RunExplanation {
@@ -122,6 +124,8 @@ export interface RunExplanation {
   readonly actor?: { readonly kind: string; readonly id: string };
   /** Whether that actor still waits for it. If not, `rerun` needs `force`. */
   readonly isAwaited?: boolean;
+  /** @internal The runs that `explanation` names, as in a step's explanation. */
+  readonly childRuns?: readonly string[];
   /** Present if a failed undo blocks the run. */
   readonly remedy?: Remedy;
 }

@@ -11,7 +11,7 @@ import { scheduleRemoval } from "./retention.js";
 import { hasResult, isLost } from "./workstream.js";
 
 /** Begins the message of a group whose merge has failed. The stored groups of release 0.5.0 have no other sign of that. */
-const MERGE_FAILED = "the files could not be merged";
+export const MERGE_FAILED = "the files could not be merged";
 
 export function advance(desk: Desk, group: string): void {
   if (desk.group(group).state !== "running" || desk.group(group).isTidying) return;

@@ -8,6 +8,7 @@ import { InvalidOptionError } from "../base/errors.js";
 import { propertyOf } from "../base/mishaps.js";
 import type { Endpoint } from "../tree/node/node.js";
 import { tasks } from "../tasks/tasks.js";
+import { withChildWaits } from "./child-waits.js";
 import { checkName } from "./definition/json.js";
 import { attemptId } from "./execution/assignment.js";
 import { isEnvelope } from "./execution/large-context.js";
@@ -79,12 +80,16 @@ export async function explainRun(
   run.nowMs = wallMs(node.clock);
   const orchestrators = (await state.peers()).map((peer) => peer.id);
   const explained = explain(run, orchestrators, limit);
-  const placed = await Promise.all(explained.steps.slice(0, PLACED_MAX).map((step) => withPlace(node, run, step)));
+  const places = await Promise.all(explained.steps.slice(0, PLACED_MAX).map((step) => withPlace(node, run, step)));
+  const { steps: placed, ...summary } = await withChildWaits(state, run, orchestrators, {
+    ...explained,
+    steps: places,
+  });
   const top = await topRunOf(state, run.summary);
   const earlier = await explainPredecessor(state, run, orchestrators);
   return {
-    ...explained,
-    ...(earlier && { explanation: `${explained.explanation}: ${earlier.explanation}` }),
+    ...summary,
+    ...(earlier && { explanation: `${summary.explanation}: ${earlier.explanation}` }),
     ...(earlier?.remedy && { remedy: earlier.remedy }),
     steps: [...placed, ...explained.steps.slice(PLACED_MAX)],
     ...(top?.actor !== undefined && { actor: top.actor, isAwaited: !isGivenUp(top) }),
@@ -106,11 +111,10 @@ async function explainPredecessor(
 /** Says where an attempt is, and what the board knows of its task. */
 async function withPlace(node: Endpoint, run: Run, told: StepExplanation): Promise<StepExplanation> {
   const step = run.steps.byId.get(told.id);
-  if (step?.isAtWork !== true) return told;
+  if (step?.isAtWork !== true || step.vertex.kind === "workflow") return told;
   const at = (place: string): StepExplanation => ({ ...told, explanation: `${told.explanation} ${place}` });
   if (!step.isDetached) return at(`at ${step.definition.node ?? run.owner}`);
   const id = attemptId(run.summary, step.child.stepId, step.child.token);
-  if (step.vertex.kind === "workflow") return at(`as the run ${id}`);
   const task = await tasks(node)
     .explain(id)
     .catch(() => null);

@@ -180,7 +180,8 @@ function explanationFor(context: ShardContext, call: Call, record: ActorRecord):
   const extras = call.argument as ExplainExtras | null | undefined;
   if (extras === null || extras === undefined) return explanation;
   const crash = extras.withCrash === true ? reportOnDemand(context, record) : null;
-  return { ...explanation, steps: stepsOf(context.kind, record), ...(crash !== null && { crash }) };
+  const hasHistory = context.kind.settings.history !== undefined;
+  return { ...explanation, steps: stepsOf(context.kind, record), hasHistory, ...(crash !== null && { crash }) };
 }
 
 function answerOf(context: ShardContext, call: Call, record: ActorRecord, change: Change): ActorView {

@@ -2,7 +2,7 @@
 import { graphOf, type Vertex } from "../../../machines/workflows/graph.js";
 import { hasEnded, type RunStatus, runTable, type StepStatus } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
-import type { RunExplanation, StepState, WorkflowState } from "../../../machines/workflows/views.js";
+import type { RunExplanation, StepExplanation, StepState, WorkflowState } from "../../../machines/workflows/views.js";
 import type { Workflows } from "../../workflows/api.js";
 import { tally } from "./lists.js";
 import { payload, shownError } from "./payloads.js";
@@ -25,6 +25,9 @@ export const STEP_STATUSES: readonly StepStatus[] = [
   "pending",
 ];
 
+export const SETTLEMENTS = ["completed", "skipped", "failed"] as const;
+
+type Settlement = (typeof SETTLEMENTS)[number];
 type RunAction = `run.${"hold" | "release" | "retry" | "retryUndo" | "cancel"}`;
 
 /** The latest versions whose events are read. */
@@ -49,7 +52,7 @@ export class RunPicture {
   readonly #run: WorkflowState;
   readonly #explained: RunExplanation;
   readonly #history: RunHistory;
-  readonly #explanations: ReadonlyMap<string, string>;
+  readonly #explanations: ReadonlyMap<string, StepExplanation>;
   /** The steps of the definition in an order in which they can run, each with its elements if it is mapped. */
   readonly #declared = new Map<string, { readonly vertex: Vertex; readonly elements: StepState[] }>();
   readonly #steps: ReadonlyMap<string, StepState>;
@@ -61,7 +64,7 @@ export class RunPicture {
     this.#run = run;
     this.#explained = explained;
     this.#history = history;
-    this.#explanations = new Map(explained.steps.map(({ id, explanation }) => [id, explanation]));
+    this.#explanations = new Map(explained.steps.map((step) => [step.id, step]));
     this.#steps = new Map(Object.entries(run.steps));
     for (const vertex of graphOf(run.definition) as readonly Vertex[])
       this.#declared.set(vertex.definition.id, { vertex, elements: [] });
@@ -94,6 +97,7 @@ export class RunPicture {
       // A child run has those of the top run.
       ...(actor !== undefined && { actor, isAwaited }),
       explanation: this.#explained.explanation,
+      childRuns: this.#explained.childRuns ?? [],
       counts: countsOf([...this.#steps.values()]),
       warnings: warnings.length,
       variables: payload(variables),
@@ -115,7 +119,7 @@ export class RunPicture {
 
   row(step: StepState) {
     const { id, status, isPaused, failures, dueMs, signals = [], undoes } = step;
-    const explanation = this.#explanations.get(id) ?? "";
+    const explanation = this.#explanations.get(id)?.explanation ?? "";
     return {
       id,
       status,
@@ -144,7 +148,9 @@ export class RunPicture {
       result: payload(result, declaredId(id)),
       progress: payload(progress),
     };
-    return { ...this.row(step), kind, type, node: definition.node, interruptions, error, by, ...payloads };
+    const childRuns = this.#explanations.get(id)?.childRuns ?? [];
+    const facts = { kind, type, node: definition.node, interruptions, error, by, childRuns };
+    return { ...this.row(step), ...facts, settlements: this.#settlementsOf(step, kind), ...payloads };
   }
 
   /** The latest first: all, or those of the selected step and its elements. */
@@ -198,6 +204,15 @@ export class RunPicture {
   #neighboursOf(id: string): readonly string[] {
     const { dependencies = [], successors = [] } = this.#declared.get(id)?.vertex ?? {};
     return [...dependencies, ...successors.map(({ definition }) => definition.id)];
+  }
+
+  /** The statuses with which an operator can end the step. Only a signal completes a wait for one, because it is checked. */
+  #settlementsOf(step: StepState, kind: string): readonly Settlement[] {
+    const isMapped = this.#declared.get(step.id)?.vertex.definition.map !== undefined;
+    const isUndone = step.undoes === undefined && this.#undoSteps.length > 0;
+    const isCancelled = step.undoes === undefined && this.#run.status === "cancelled";
+    if (isMapped || isUndone || isCancelled || (hasEnded(step) && step.status !== "failed")) return [];
+    return SETTLEMENTS.filter((status) => status !== step.status && (status !== "completed" || kind !== "signal"));
   }
 
   #actionsOf(step: StepState): readonly RunAction[] {

@@ -6,7 +6,7 @@ import { RUN_FILTER } from "./bulk-runs.js";
 import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, present, WINDOW } from "./params.js";
 import { keyNotices, retryWarning } from "./retry-warning.js";
-import { loadPicture, RUN_STATUSES, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
+import { loadPicture, RUN_STATUSES, type RunPicture, SETTLEMENTS, STEP_STATUSES, withActions } from "./run-picture.js";
 import { reading, serviceAction, type Source } from "./source.js";
 import { keptUnhandledRuns, RUN_KEPT_MS, SHOW } from "./unhandled-runs.js";
 import { signedBy } from "./words.js";
@@ -126,6 +126,33 @@ export const RUN_ACTIONS = {
       async run({ runs }, { name, value, ...target }, who) {
         await (await runs()).signal(target.id, name, value, signed(target, "step", who));
         return { effect: `signal ${name} was sent to ${nameOf(target)}` };
+      },
+    },
+  ),
+
+  "run.settle": serviceAction(
+    { ...TARGET, step: param.text, status: param.oneOf(SETTLEMENTS), result: param.json },
+    {
+      async check({ runs }, { id, step, status }) {
+        const { settlements = SETTLEMENTS } = (await loadPicture(await runs(), id)).detail(step) ?? {};
+        if (!settlements.includes(status))
+          throw new WrongStateError(`step ${step} of run ${id} cannot be settled as ${status}`);
+      },
+      async run({ runs }, { id, step, status, result, reason }, who) {
+        const update = { status, ...(status === "completed" && { result }), ...signedBy(who, reason) };
+        await (await runs()).updateStep(id, step, update);
+        return { effect: `step ${step} of run ${id} is settled as ${status}` };
+      },
+    },
+  ),
+
+  "run.delete": serviceAction(
+    { id: TARGET.id, reason: TARGET.reason },
+    {
+      check: (source, target) => statusOf(source, target),
+      async run({ runs }, { id }) {
+        if (await (await runs()).delete(id)) return { effect: `run ${id} is deleted` };
+        throw new WrongStateError(`there is no run ${id}`);
       },
     },
   ),

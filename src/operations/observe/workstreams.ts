@@ -1,4 +1,5 @@
 /** Groups of workstreams. */
+import { MERGE_FAILED } from "../../../machines/workstreams/convergence.js";
 import type { GroupEvent, GroupStatus, GroupSummary } from "../../../machines/workstreams/requests.js";
 import { type WorkstreamState, workstreamTable } from "../../../machines/workstreams/workstream.js";
 import { WrongStateError } from "../../base/errors.js";
@@ -70,18 +71,7 @@ export const GROUP_READINGS = {
 
 const TARGET = { id: param.text, reason: param.optional(param.text) };
 
-export const GROUP_ACTIONS = {
-  "group.cancel": serviceAction(TARGET, {
-    check: (source, { id }) => refuseCancelUnless("running", source, id),
-    async run(source, { id, reason }, who) {
-      await (await workstreams(source.endpoint).get(id)).cancel(signedBy(who, reason));
-      await refuseCancelUnless("cancelled", source, id);
-      return { effect: `group ${id} is cancelled; what has converged stays` };
-    },
-  }),
-};
-
-/** Only the command line has it. `yes` allows it to delete unmerged files. */
+/** `yes` allows it to delete unmerged files. */
 export const GROUP_REMOVAL = serviceAction(
   { ...TARGET, yes: param.optional(param.flag) },
   {
@@ -100,6 +90,33 @@ export const GROUP_REMOVAL = serviceAction(
   },
 );
 
+export const GROUP_ACTIONS = {
+  "group.cancel": serviceAction(TARGET, {
+    check: (source, { id }) => refuseCancelUnless("running", source, id),
+    async run(source, { id, reason }, who) {
+      await (await workstreams(source.endpoint).get(id)).cancel(signedBy(who, reason));
+      await refuseCancelUnless("cancelled", source, id);
+      return { effect: `group ${id} is cancelled; what has converged stays` };
+    },
+  }),
+
+  "group.retryMerge": serviceAction(
+    { ...TARGET, lastWins: param.optional(param.flag, false) },
+    {
+      async check(source, { id }) {
+        if (!(await describeGroup(source, id)).hasFailedMerge)
+          throw new WrongStateError(`group ${id} has no merge to retry`);
+      },
+      async run({ endpoint, within }, { id, lastWins }) {
+        await (await workstreams(endpoint).get(id)).retryMerge({ ...within, lastWins });
+        return { effect: `group ${id} merges again` };
+      },
+    },
+  ),
+
+  "group.remove": GROUP_REMOVAL,
+};
+
 async function refuseCancelUnless(wanted: GroupSummary["state"], { endpoint }: Source, id: string): Promise<void> {
   const { state } = await (await workstreams(endpoint).get(id)).status();
   if (state !== wanted) throw new WrongStateError(`cannot cancel group ${id}: it is ${state} already`);
@@ -115,6 +132,7 @@ export async function describeGroup({ endpoint, memo }: Source, name: string) {
       STREAM_STATES,
       group.streams.map(({ state }) => state),
     ),
+    hasFailedMerge: group.state === "failed" && group.explanation.startsWith(MERGE_FAILED),
     actions: group.state === "running" ? ["group.cancel" as const] : [],
   };
 }

@@ -61,7 +61,7 @@ async function pausedProblems(source: Source, { kind, counts }: Kind): Promise<r
   const ids = (await handle.list({ ...paused, limit: NAMED_MAX + 1 }).catch(() => [])).map(({ id }) => id);
   return ifAny(total, `paused ${kind} actor`, {
     state: "blocked",
-    remedy: "fix the cause, then resume the actor",
+    remedy: "fix the cause, then resume the actor; delete an actor that can never go on",
     link: ["actors", kind, { status: "paused" }],
     commands: `use "fractal-tree actor explain ${kind} ID" and "fractal-tree actor resume ${kind} ID": ${named(ids)}`,
   });
@@ -78,7 +78,8 @@ async function letterProblems(source: Source, { kind, counts }: Kind): Promise<r
   const problem: Problem = {
     state: "failed",
     text: `Dead letters of ${kind} actors, the latest at ${new Date(latest.atMs).toISOString()}: ${latest.reason}`,
-    remedy: "these messages were given up: fix the cause, and send again those that still matter",
+    remedy:
+      "these messages were given up: fix the cause, and send again those that still matter; this is listed for a day",
     link: ["actors", kind, { show: "letters" }],
     commands: `list them with "fractal-tree actor dead-letters ${kind}"`,
   };

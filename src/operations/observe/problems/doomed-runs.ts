@@ -5,17 +5,18 @@
  * A run is _doomed_ once a step has failed whose failure is not allowed. No signal changes that.
  */
 import type { RunSummary } from "../../../../machines/workflows/records.js";
-import type { RunReader } from "./held-up-undos.js";
+import type { RunAtStep, RunReader } from "./held-up-undos.js";
 
 const LOADED_MAX = 1_000;
 
-export async function findDoomedRuns(runs: RunReader, open: readonly RunSummary[]): Promise<readonly RunSummary[]> {
+export async function findDoomedRuns(runs: RunReader, open: readonly RunSummary[]): Promise<readonly RunAtStep[]> {
   const ids = idsWaitingForSignal(open);
   const failing = ids.length === 0 ? [] : await runs.list({ ids, step: { status: "failed" }, limit: ids.length });
-  const found: RunSummary[] = [];
+  const found: RunAtStep[] = [];
   for (const summary of failing.slice(-LOADED_MAX)) {
     const run = await runs.find(summary.id);
-    if (run?.status === "running" && run.undo === undefined && run.failed.length > 0) found.push(summary);
+    if (run?.status === "running" && run.undo === undefined && run.failed.length > 0)
+      found.push({ ...summary, step: run.failed[0] ?? "" });
   }
   return found;
 }

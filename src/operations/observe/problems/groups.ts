@@ -2,7 +2,8 @@
 import { workstreams } from "../../../workstreams/workstreams.js";
 import { AGREEMENT_READINGS } from "../agreement.js";
 import type { Source } from "../source.js";
-import { ifAny, named, type Report } from "./problem.js";
+import { describeGroup } from "../workstreams.js";
+import { ifAny, NAMED_MAX, type Report } from "./problem.js";
 
 export async function checkGroups(source: Source): Promise<readonly Report[]> {
   // The check of writes reports a root that cannot answer.
@@ -10,13 +11,22 @@ export async function checkGroups(source: Source): Promise<readonly Report[]> {
   if (host?.isSure !== true) return [];
   const groups = await workstreams(source.endpoint).list(source.within);
   const failed = groups.filter(({ state }) => state === "failed").toSorted((one, other) => other.sinceMs - one.sinceMs);
-  const names = named(failed.map(({ name }) => name));
+  // A group may be removed meanwhile.
+  const newest = await Promise.all(
+    failed.slice(0, NAMED_MAX).map(({ name }) => describeGroup(source, name).catch(() => [])),
+  );
   const problems = ifAny(failed.length, "failed workstream group", {
     state: "failed",
-    remedy: `${names}: retry a failed merge with retryMerge(), or copy the unmerged files that you need and remove the group`,
+    remedy: newest.flat().map(remedyFor).join("; "),
     link: ["workstreams", "", { state: "failed" }],
     commands:
       'use "fractal-tree group list --state failed", "fractal-tree group explain NAME" and "fractal-tree group remove NAME"',
   });
   return [{ check: "groups", problems }];
+}
+
+function remedyFor({ name, hasFailedMerge, keptFiles }: Awaited<ReturnType<typeof describeGroup>>): string {
+  const removal = `${keptFiles === undefined ? "" : "copy the unmerged files that you need and "}remove the group`;
+  if (hasFailedMerge) return `${name}: retry its merge, or ${removal}`;
+  return `${name} cannot go on: fix the cause, ${removal}, and open it again`;
 }

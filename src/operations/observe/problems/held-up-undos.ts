@@ -3,6 +3,7 @@
  *
  * It reads the steps instead of a mark in the summary, which the runs that earlier releases stored do not have.
  */
+import { hasEnded } from "../../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../../machines/workflows/records.js";
 import { mayUndo } from "../../../../machines/workflows/undo-steps.js";
 import type { WorkflowState } from "../../../../machines/workflows/views.js";
@@ -15,6 +16,11 @@ export interface RunReader {
   find(id: string): Promise<WorkflowState | null>;
 }
 
+/** A run, and the step on which an operator has to act. */
+export interface RunAtStep extends RunSummary {
+  readonly step: string;
+}
+
 /** An undo may wait this long for other steps without being a problem. */
 const GRACE_MS = 60_000;
 const LOADED_MAX = 1_000;
@@ -23,18 +29,24 @@ export async function findHeldUpUndos(
   runs: RunReader,
   open: readonly RunSummary[],
   nowMs: number,
-): Promise<readonly RunSummary[]> {
+): Promise<readonly RunAtStep[]> {
   // A run of the first format has no undo of its own, but may hold up that of its parent.
   const candidates = open.filter(({ undo, format, parent }) => undo === undefined && (format ?? parent) !== null);
   const ids = candidates.filter(({ status }) => status === "running").map(({ id }) => id);
   const failing = ids.length === 0 ? [] : await runs.list({ ids, step: { status: "failed" }, limit: ids.length });
   const cancelling = candidates.filter(({ status }) => status === "cancelling");
-  const found: RunSummary[] = [];
+  const found: RunAtStep[] = [];
   for (const summary of [...failing, ...cancelling].slice(-LOADED_MAX)) {
     const run = await runs.find(summary.id);
-    if (run !== null && isHeldUp(run, nowMs) && (await hasStepToUndo(runs, run))) found.push(summary);
+    if (run !== null && isHeldUp(run, nowMs) && (await hasStepToUndo(runs, run)))
+      found.push({ ...summary, step: openStepOf(run) });
   }
   return found;
+}
+
+/** The last one, so that it is an element and not the mapped step. */
+function openStepOf({ steps }: WorkflowState): string {
+  return Object.values(steps).findLast((step) => !hasEnded(step) && step.status !== "pending")?.id ?? "";
 }
 
 function isHeldUp({ status, undo, failed, steps, dueMs, updatedMs }: WorkflowState, nowMs: number): boolean {

@@ -41,7 +41,7 @@ async function unrunnableProblems(source: Source, stats: TasksStats): Promise<re
   const types = [...new Set(queues?.items.map(({ type }) => type))];
   return ifAny(stats.unrunnable, "unrunnable task", {
     state: "blocked",
-    remedy: `start a worker with the handlers and capabilities that these tasks need${types.length === 0 ? "" : `: ${named(types)}`}`,
+    remedy: `start a worker with the handlers and capabilities that these tasks need, or cancel the tasks of their type${types.length === 0 ? "" : `: ${named(types)}`}`,
     link: ["tasks", "", { show: "unrunnable" }],
     commands: `find them with "fractal-tree task list --state waiting" (${describeStats(stats)})`,
   });
@@ -55,7 +55,7 @@ async function deadProblems(source: Source): Promise<readonly Problem[]> {
   const ids = named(dead.map(({ id, type }) => `${id} (${type})`));
   const problem: Omit<Problem, "text"> = {
     state: "failed",
-    remedy: "a dead task will not run again: fix the cause, then retry it",
+    remedy: "a dead task will not run again: fix the cause, then retry it; delete a task that can never succeed",
     link: ["tasks", "", { state: "dead", show: "unhandled" }],
     commands: `use "fractal-tree explain task ID" and "fractal-tree task retry ID": ${ids}`,
   };

@@ -18,6 +18,7 @@ import {
   Why,
   wordsOf,
 } from "../parts/services.js";
+import { DeleteRun, SettleStep } from "../parts/settling.js";
 import { SendSignal } from "../parts/work-actions.js";
 import { href, route, type Route } from "../router.js";
 import { Graph } from "./run-graph.js";
@@ -32,12 +33,15 @@ export function RunScreen({ id, query: { step, status, steps, events } }: Route)
       <Heading title={`Run ${id}`} note={live.value && <Summary run={live.value} />}>
         <Actions of={live.value?.actions ?? []} id={id} isAwaited={live.value?.isAwaited}>
           <SendSignal id={id} signals={live.value?.signals ?? []} />
+          {live.value && <DeleteRun of={live.value} />}
         </Actions>
       </Heading>
       <Hosted live={live}>
         {(run) => (
           <>
-            <Why state={run.status}>{forOperator(run.explanation)}</Why>
+            <Why state={run.status}>
+              <Explanation of={run} />
+            </Why>
             <div class="run">
               <Graph graph={run.graph} selected={step ?? ""} />
               <Timeline run={run} />
@@ -47,6 +51,20 @@ export function RunScreen({ id, query: { step, status, steps, events } }: Route)
           </>
         )}
       </Hosted>
+    </>
+  );
+}
+
+function Explanation({ of: { explanation, childRuns } }: { of: Pick<Run, "explanation" | "childRuns"> }) {
+  return (
+    <>
+      {forOperator(explanation)}
+      {childRuns.map((id) => (
+        <span key={id}>
+          {" · "}
+          <a href={href("run", id)}>Open run {id}</a>
+        </span>
+      ))}
     </>
   );
 }
@@ -200,6 +218,7 @@ function Step({ run, step }: { run: Run; step: NonNullable<Run["selected"]> }) {
         tools={
           <Actions of={step.actions} id={run.id} step={step.id} isAwaited={run.isAwaited}>
             <SendSignal id={run.id} step={step.id} signals={step.signals} />
+            <SettleStep id={run.id} step={step} />
           </Actions>
         }
       >
@@ -212,7 +231,7 @@ function Step({ run, step }: { run: Run; step: NonNullable<Run["selected"]> }) {
                 {step.shownAs !== step.status && <State of={step.shownAs} />}
               </span>
             ),
-            Why: forOperator(step.explanation),
+            Why: step.explanation && <Explanation of={step} />,
             Deadline: step.dueMs !== undefined && <Deadline atMs={step.dueMs} />,
             Type: step.undoes === undefined ? `${step.type} (${step.kind})` : `undo of ${step.undoes}`,
             Node: step.node && <Name of={step.node} screen="node" />,

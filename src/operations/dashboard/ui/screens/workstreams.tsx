@@ -6,6 +6,7 @@ import { type Live, useReading } from "../api.js";
 import { Badge, Heading, TableCard, Time } from "../parts/layout.js";
 import { List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { Actions, age, Chips, Hosted, Name, Prose, Shares, State, Why } from "../parts/services.js";
+import { SettleGroup } from "../parts/settling.js";
 import { href, type Route } from "../router.js";
 
 type Group = Read<"group">;
@@ -48,7 +49,11 @@ function Groups({ live }: { live: Live<Read<"groups">> }) {
           </span>
         ),
         Why: ({ explanation }) => <Prose>{explanation}</Prose>,
-        Actions: ({ name, actions }) => <Actions of={actions} id={name} />,
+        Actions: (group) => (
+          <Actions of={group.actions} id={group.name}>
+            <SettleGroup of={group} />
+          </Actions>
+        ),
       }}
     />
   );
@@ -67,7 +72,9 @@ export function GroupScreen({ id }: Route) {
           </>
         }
       >
-        <Actions of={live.value?.actions ?? []} id={id} />
+        <Actions of={live.value?.actions ?? []} id={id}>
+          {live.value && <SettleGroup of={live.value} />}
+        </Actions>
       </Heading>
       <Hosted live={live}>
         {(group) => (
