@@ -1,8 +1,10 @@
 /** Applies the items of one caller to a live actor of this replica. */
+import { isOperatorName } from "../../tree/protocol/machine-events.js";
 import { decodePayload } from "../../tree/protocol/payload.js";
 import { claimedSender } from "../../tree/statechart/sender-claims.js";
 import type { Sender } from "../../tree/statechart/step-marks.js";
-import { bytesOf, encodeView } from "./encoded-views.js";
+import type { MachineView } from "../../tree/statechart/view.js";
+import { bytesOf, encodeOutcome, encodeView } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
 import { failed, type Result, type SendItem, type SendRequest } from "./messages.js";
 import { Stopwatch, withStepsMs } from "../shard/steps/stopwatch.js";
@@ -17,14 +19,15 @@ export function answerItem(
   roomBytes: number,
 ): Result | Promise<Result> {
   if (event === null) return encodeView(actor, actor.read(), roomBytes);
+  const encode = (view: MachineView): Result =>
+    isOperatorName(sender) ? encodeOutcome(view) : encodeView(actor, view, roomBytes);
   try {
     const view = actor.send(
       decodePayload(event, "event"),
       { caller, number, idempotencyKey },
       claimedSender(sender, from),
     );
-    if (view instanceof Promise) return view.then((later) => encodeView(actor, later, roomBytes), failed);
-    return encodeView(actor, view, roomBytes);
+    return view instanceof Promise ? view.then(encode, failed) : encode(view);
   } catch (error) {
     return failed(error);
   }

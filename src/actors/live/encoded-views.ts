@@ -1,8 +1,9 @@
 /** Encodes views for callers. Those in the actor's own replica get them this way too, so that a test shows what production does. */
 import { UnsupportedPayloadError } from "../../base/errors.js";
-import { textOf } from "../../base/mishaps.js";
+import { propertyOf, textOf } from "../../base/mishaps.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { encodeKept } from "../../tree/protocol/payload.js";
+import { eventOutcome } from "../../tree/statechart/event-outcome.js";
 import { encodePlainView } from "../../tree/statechart/view-encoding.js";
 import type { MachineView } from "../../tree/statechart/view.js";
 import type { LiveActor } from "./live-actor.js";
@@ -34,6 +35,11 @@ export function encodeView(actor: LiveActor, view: MachineView, bytesMax: number
     const reason = `its view cannot be sent (${textOf(error)}); ${REMEDY}`;
     return failed(liveError(actor, "ACTOR_NOT_STORABLE", reason, "unknown"));
   }
+}
+
+/** The answer to an operator's event. */
+export function encodeOutcome(answer: MachineView): Result {
+  return { view: encodePlainView(eventOutcome(answer, propertyOf(answer, "isHandled") !== false)) };
 }
 
 /** Returns a result that may wait for a watcher. Its bytes are a copy, which keeps no larger buffer alive. */

@@ -2,11 +2,18 @@
 import { Socket } from "node:net";
 import { expect, test } from "vitest";
 import { and, createMachine, not, setup } from "xstate";
-import { machineAt } from "../../../src/index.js";
+import { liveActors } from "../../../src/actors/live/live.js";
+import { liveKind } from "../../../src/app.js";
+import { createNode, machineAt, type Node, type StartContext } from "../../../src/index.js";
+import { Observer } from "../../../src/operations/observe/observer.js";
+import { PATIENCE_MS } from "../../support/patience.js";
 import { showFarm } from "./machine-stage.js";
+import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
 
 const stage = new Stage();
+
+const EARLIER = "Earlier ignored events, the last of each type";
 
 /** Its view cannot be sent. */
 const gate = setup({ guards: { isPaid: () => true, isLate: () => false } }).createMachine({
@@ -49,10 +56,44 @@ test("a machine whose context holds a socket says whether it has ignored a perso
   await stage.look("sent-to-machine");
 });
 
+test("a live actor takes a person's event from its page", async () => {
+  await liveActors(stage.node("shop.shipping")).of(liveKind("gate", gate)).start("g 1");
+  await stage.open("live-actor/g%201?kind=gate");
+  await expectSendsToGate("gate g 1");
+  await stage.look("sent-to-live-actor");
+
+  const inReplica = new Observer(stage.node("shop.shipping"), { timeoutMs: PATIENCE_MS });
+  const close = (id: string): Promise<unknown> =>
+    inReplica.act("actor.send", { kind: "gate", id, type: "close", isLive: true }, { who: "bo" });
+  expect(await close("g 1")).toEqual({ effect: "gate g 1 has processed close, and its state is shut" });
+  await expect(close("g 2")).rejects.toMatchObject({ code: "ACTOR_NOT_FOUND" });
+});
+
 test("a chart names the parts of a combined guard", async () => {
   await showFarm(stage, { children: [{ id: "gate", machine: gate }] });
   await stage.open("machine/farm.gate");
   await stage.sees("[and(isPaid, not(isLate))]", "Statechart");
+});
+
+test("an ignored event is still shown after a quick timer has taken 100 steps, for a node and a live actor", async () => {
+  let ticks = 0;
+  const tick = { target: "running", reenter: true, actions: () => void ticks++ };
+  const clock = createMachine({ initial: "running", states: { running: { after: { 1: tick } } } });
+  const expectKept = async (route: string): Promise<void> => {
+    const before = ticks;
+    await expect.poll(() => ticks).toBeGreaterThan(before + 110);
+    await stage.open(route);
+    await stage.sees(/wind \(ignored\)\s+no transition in state running/, EARLIER);
+  };
+  const live = await liveActors(stage.node("shop.shipping")).of(liveKind("clock", clock)).start("c");
+  await live.send({ type: "wind" });
+  await expectKept("live-actor/c?kind=clock");
+  await stage.look("earlier-ignored");
+  await live.stop();
+
+  const { root } = await showFarm(stage, { children: [{ id: "clock", machine: clock }] });
+  await machineAt(root, "farm.clock").send({ type: "wind" });
+  await expectKept("machine/farm.clock");
 });
 
 test("a crash shows the data of its event, and its error once", async () => {

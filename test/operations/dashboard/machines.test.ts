@@ -140,7 +140,7 @@ test("an actor shows its timer, and takes an event from the form", async () => {
   await expect.poll(litStates).toEqual(["unpaid"]);
   await fillEvent("pay", '{ "cents": 1250 }');
   expect(await stage.confirm()).toBe("order o-30 has processed pay, and its state is paid.packing");
-  await stage.sees(/pay\s+paid\.packing\s+code in shop\._clients/, "Recent events");
+  await stage.sees(/pay\s+paid\.packing\s+operator ada/, "Recent events");
   await stage.sees(/"cents": 1250.*"password": "\[hidden\]"/s, "Data");
   await stage.sees("No timer is pending", "Pending timers");
   expect(await litStates()).toEqual(["paid", "paid.packing"]);

@@ -5,7 +5,7 @@ import { count } from "../format.js";
 import { Card, Heading, NodeLink, Notice, Table, TableCard } from "../parts/layout.js";
 import { OpenById, PageLinks, StateSelect, useSteady } from "../parts/lists.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
-import { Status, unknownIfStale } from "../parts/machine-parts.js";
+import { SendEvent, Status, unknownIfStale } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
 import { age, Chips, Name } from "../parts/services.js";
 import { href, route, type Route } from "../router.js";
@@ -82,7 +82,8 @@ function Actors({ kind, total, byState }: { kind: string; total: number; byState
 }
 
 export function LiveActorScreen({ id, query: { kind = "" } }: Route) {
-  const live = unknownIfStale(useReading("liveActor", { kind, id, withCrash: true }));
+  const read = useReading("liveActor", { kind, id, withCrash: true });
+  const live = unknownIfStale(read);
   const actor = live.value;
   return (
     <>
@@ -97,7 +98,9 @@ export function LiveActorScreen({ id, query: { kind = "" } }: Route) {
             <a href={href("sequence", `${kind}/${id}`)}>Sequence diagram</a>
           </>
         }
-      />
+      >
+        {read.value && <SendEvent to={{ kind, id, isLive: true }} of={read.value} />}
+      </Heading>
       <Loaded live={live}>
         {(value) =>
           value === null ? (
