@@ -150,6 +150,14 @@ export const TASK_ACTIONS = {
     },
   }),
 
+  "task.delete": serviceAction(TARGET, {
+    check: ({ endpoint }, { id }) => tasks(endpoint).explain(id),
+    async run({ endpoint }, { id, reason }, who) {
+      if (await tasks(endpoint).delete(id, signedBy(who, reason))) return { effect: `task ${id} is deleted` };
+      throw new WrongStateError(`there is no task ${id}`);
+    },
+  }),
+
   "task.run": serviceAction(TARGET, {
     check: ({ endpoint }, { id }) => tasks(endpoint).explain(id),
     async run({ endpoint }, { id, reason }, who) {

@@ -4,6 +4,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ActionName, ActionParams, Done } from "../../../observe/model.js";
 import { act, type Failure, type Running } from "../api.js";
 import { count } from "../format.js";
+import { withLocalTimes } from "../format.js";
 import { session } from "../stream.js";
 import { areActionsBlocked, dialog, Dialog, DialogButtons } from "./controls.js";
 import { Notice, type Parent } from "./layout.js";
@@ -86,7 +87,11 @@ function ActionDialog<Name extends ActionName>(props: ActionProps<Name>) {
           <div ref={answer} class="stack">
             {failure && <Notice tone={isUnknown ? "warning" : "bad"}>{failure.message}</Notice>}
             {isUnknown && <p>Look at the current state, and at Incidents, before you repeat the action.</p>}
-            {done && <Notice tone={"failed" in done && done.failed !== 0 ? "warning" : "good"}>{done.effect}</Notice>}
+            {done && (
+              <Notice tone={"failed" in done && done.failed !== 0 ? "warning" : "good"}>
+                {withLocalTimes(done.effect)}
+              </Notice>
+            )}
             {done && result?.(done)}
             {done && !("isRecorded" in done) && <p class="muted">Recorded as done by {who}.</p>}
           </div>

@@ -2,6 +2,15 @@
 import type { Read } from "../../../observe/model.js";
 import { ActionButton, Field, jsonOf } from "./action.js";
 
+export function DeleteTask({ of: { id, state } }: { of: Pick<Read<"task">, "id" | "state"> }) {
+  if (state !== "dead") return null;
+  return (
+    <ActionButton name="task.delete" label="Delete" target={`task ${id}`} params={{ id }}>
+      <p>The task is deleted for good, with its input and its failures. Its id and idempotency key are free again.</p>
+    </ActionButton>
+  );
+}
+
 export function DeleteRun({ of: { id, status, undo } }: { of: Pick<Read<"run">, "id" | "status" | "undo"> }) {
   if (status !== "failed" && undo !== "uncertain" && undo !== "failed") return null;
   return (

@@ -21,6 +21,7 @@ import {
   Thrown,
   Why,
 } from "../parts/services.js";
+import { DeleteTask } from "../parts/settling.js";
 import { BulkTasks, PauseType } from "../parts/work-actions.js";
 import { href, type Route } from "../router.js";
 
@@ -200,9 +201,10 @@ function Tasks({ query }: Pick<Route, "query">) {
         ...(live.value?.items.some(({ isAwaited }) => isAwaited !== undefined) && {
           Owner: (task: Owned) => <Owner of={task} />,
         }),
-        Actions: ({ id, actions, isAwaited }) => (
+        Actions: ({ id, actions, isAwaited, ...task }) => (
           <Actions of={actions} id={id} isAwaited={isAwaited}>
             <ExplainButton kind="task" id={id} />
+            <DeleteTask of={{ id, ...task }} />
           </Actions>
         ),
       }}
@@ -243,7 +245,9 @@ export function TaskScreen({ id }: Route) {
           </>
         }
       >
-        <Actions of={live.value?.actions ?? []} id={id} isAwaited={live.value?.isAwaited} />
+        <Actions of={live.value?.actions ?? []} id={id} isAwaited={live.value?.isAwaited}>
+          {live.value && <DeleteTask of={live.value} />}
+        </Actions>
       </Heading>
       <Hosted live={live}>
         {(task) => (
