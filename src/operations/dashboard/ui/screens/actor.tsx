@@ -38,7 +38,7 @@ export function ActorScreen({ id, query: { kind = "" } }: Route) {
             {actor && <Status of={actor.status} />}
             {actor?.state}
             <a href={href("actors", kind)}>All {kind} actors</a>
-            {actor && <a href={historyHref(kind, id, actor.revision)}>History</a>}
+            {actor?.hasHistory && <a href={historyHref(kind, id, actor.revision)}>History</a>}
             <a href={href("sequence", `${kind}/${id}`)}>Sequence diagram</a>
           </>
         }
