@@ -2,8 +2,9 @@
 import { assertPath } from "../../../tree/protocol/path.js";
 import { param } from "../params.js";
 import { reading, type Source } from "../source.js";
+import { hasFinished } from "../words.js";
 import { type Candidates, findCandidates } from "./candidates.js";
-import { readHistory, unreadHistory } from "./histories.js";
+import { readHistory, type Surroundings, unreadHistory } from "./histories.js";
 import { HostClocks } from "./host-clocks.js";
 import { inOrderOfWhole, onCommonClock } from "./ordered-steps.js";
 import {
@@ -55,10 +56,15 @@ export const MACHINE_SEQUENCE_READINGS = {
         ...given,
         within: { ...given.within, timeoutMs: Math.ceil(given.within.timeoutMs / TIME_SHARES) },
       };
-      const find = (): Promise<Candidates> => findCandidates(source, scope);
+      const rows = await source.rows();
+      const find = (): Promise<Candidates> => findCandidates(source, scope, rows);
       const candidates = await source.memo.get(["machine candidates", scope], find, candidatesKeptMs);
-      const histories = await readHistories(source, scope, candidates);
-      return sequenceOf(histories, candidates, { scope, onlyProblems });
+      const finished = new Map(rows.filter(hasFinished).map(({ path, machineState = "" }) => [path, machineState]));
+      const around = { finished, durableKinds: candidates.durableKinds, clocks: new HostClocks(source) };
+      // A node may have finished since the candidates were found.
+      const running = { ...candidates, nodes: candidates.nodes.filter((path) => !finished.has(path)) };
+      const histories = await readHistories(source, scope, running, around);
+      return sequenceOf(histories, running, { scope, onlyProblems });
     },
   ),
 };
@@ -73,18 +79,26 @@ function scopeParam(name: string, given: string): string {
 }
 
 /** Machines outside the scope are read too, because only its receiver keeps an event. */
-async function readHistories(source: Source, scope: string, candidates: Candidates): Promise<History[]> {
-  const hosts = { durableKinds: candidates.durableKinds, clocks: new HostClocks(source) };
+async function readHistories(
+  source: Source,
+  scope: string,
+  candidates: Candidates,
+  around: Surroundings,
+): Promise<History[]> {
   const read = (names: readonly string[]): Promise<History[]> =>
-    Promise.all(names.map((name) => readHistory(source, name, hosts)));
+    Promise.all(names.map((name) => readHistory(source, name, around)));
+  const isRunning = (name: string): boolean => !around.finished.has(name);
   const names = new Set([
-    ...(isActorName(scope) || candidates.nodes.includes(scope) ? [scope] : []),
+    ...(isActorName(scope) || candidates.nodes.includes(scope) || !isRunning(scope) ? [scope] : []),
     ...candidates.nodes.slice(0, NODES_READ_MAX),
     ...candidates.actors.slice(0, ACTORS_READ_MAX),
   ]);
   const first = await read([...names]);
   const senders = sendersTo(first.filter(({ name }) => isInScope(scope, name))).filter((name) => !names.has(name));
-  return [...first, ...(await read(senders.slice(0, SENDERS_READ_MAX)))];
+  const asked = senders.filter(isRunning).slice(0, SENDERS_READ_MAX);
+  const histories = [...first, ...(await read(asked))];
+  const finished = sendersTo(histories).filter((name) => !isRunning(name) && !names.has(name));
+  return [...histories, ...(await read(finished))];
 }
 
 function sequenceOf(
@@ -103,13 +117,14 @@ function sequenceOf(
   const gone = new Set(histories.filter(({ isGone }) => isGone).map(({ name }) => name));
   const names = chooseColumns(wanted, scope, gone).toSorted(byPlace);
   const shown = shortened(wanted.filter(({ name }) => names.includes(name)));
-  const unread = candidates.allNodes.filter((path) => !offsetsByName.has(path));
+  const unread = candidates.nodes.filter((path) => !offsetsByName.has(path));
   const unreadInScope = unread.filter((path) => isInScope(scope, path));
   const involved = new Set([...wanted.map(({ name }) => name), ...sendersTo(wanted), ...unreadInScope]);
   const columnOf = (name: string): MachineColumn => {
     const history = histories.find((each) => each.name === name) ?? unreadHistory(name, candidates.durableKinds);
     const { type, status, state, problem } = history;
-    if (gone.has(name) && name !== scope) return { name, type, status: "ended", state, problem: "", clockOffsetMs: 0 };
+    if (gone.has(name) && name !== scope)
+      return { name, type, status: status === "finished" ? status : "ended", state, problem: "", clockOffsetMs: 0 };
     return { name, type, status, state, problem, clockOffsetMs: offsetsByName.get(name) ?? 0 };
   };
   return {

@@ -76,7 +76,7 @@ export function filtered(history: History, isWanted: (step: MachineStep) => bool
   return { ...history, steps };
 }
 
-/** Prefers machines with a problem and the senders of its event, and then those that have stepped last. Each brings its senders, while there is room. Senders that are `gone` come last. */
+/** Prefers machines with a problem and the senders of its event, and then those that have stepped last. Each brings its senders, while there is room. Machines that are `gone` or done come last. */
 export function chooseColumns(histories: readonly History[], scope: string, gone: ReadonlySet<string>): string[] {
   const ranked = histories.toSorted(
     (one, other) =>
@@ -88,7 +88,9 @@ export function chooseColumns(histories: readonly History[], scope: string, gone
   const withSenders = ranked.flatMap((history) => [history.name, ...sendersTo([history]).slice(0, COLUMNS_MAX / 2)]);
   const causes = sendersTo(withProblem.map((history) => filtered(history, isProblem)));
   const names = [...withProblem.map(({ name }) => name), ...causes, ...withSenders, ...sendersTo(ranked)];
-  const isSpare = (name: string): number => Number(gone.has(name) && name !== scope && !causes.includes(name));
+  const done = histories.filter((history) => history.status === "done" && !hasProblem(history));
+  const ended = new Set([...gone, ...done.map(({ name }) => name)]);
+  const isSpare = (name: string): number => Number(ended.has(name) && name !== scope && !causes.includes(name));
   return [...new Set(names)].toSorted((one, other) => isSpare(one) - isSpare(other)).slice(0, COLUMNS_MAX);
 }
 

@@ -20,6 +20,7 @@ const STATUS_WORDS: Readonly<Record<string, string>> = {
   error: "crashed in",
   paused: "paused in",
   stopped: "stopped in",
+  finished: "finished in",
 };
 
 export function MachineSequenceScreen({ id: scope, query }: Route) {

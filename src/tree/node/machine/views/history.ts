@@ -139,7 +139,10 @@ export class MachineHistory {
       revealsPayloads: options.revealPayloads,
       current: latest === undefined ? null : this.#record(latest),
     };
-    if (question.isBrief === true) return { ...brief, chart: null, steps: [], timers: [] };
+    if (question.isBrief === true) {
+      const ignored = this.#ignored?.latest;
+      return { ...brief, chart: null, steps: [], timers: [], ...(ignored && { ignoredAtMs: ignored.atMs }) };
+    }
     const steps = this.#steps.after(isKnown ? question.after : 0);
     const records = steps.map((step) => this.#record(step));
     const listed = fittingLast(records, this.#roomBytes / 4);

@@ -10,6 +10,10 @@ export class IgnoredSteps {
   /** Oldest first. */
   #steps: readonly Step[] = [];
 
+  get latest(): Step | undefined {
+    return this.#steps.at(-1);
+  }
+
   add(step: Step): void {
     const { type } = step.event;
     const others = this.#steps.filter(({ event }) => event.type !== type).slice(1 - TYPES_MAX);
