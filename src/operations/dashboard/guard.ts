@@ -16,6 +16,12 @@ export class Refusal extends Error {
   }
 }
 
+/**
+ * Matches the address of one of the page's files, which hold no secret. A browser asks for the script with an `Origin`. If that
+ * were rejected, the page would stay blank and could not name the missing entry of `origins`.
+ */
+const FILE_URL = /^[^?]*\?file=[\w.-]+&v=\w+$/;
+
 export class Guard {
   readonly token: string;
   readonly #origins: readonly URL[];
@@ -29,11 +35,12 @@ export class Guard {
   }
 
   /** Checks `Host` and `Origin`. @throws Refusal */
-  checkSite({ headers }: Pick<IncomingMessage, "headers">): void {
+  checkSite({ headers, url = "" }: Pick<IncomingMessage, "headers" | "url">): void {
     const { origin, host = String(headers[":authority"] ?? "") } = headers;
     const cure = "if it is yours, add its address to the dashboard's origins";
     if (!this.#isOurs(urlOf(`http://${host}`)?.hostname ?? ""))
       throw new Refusal(403, `the host '${host}' is not allowed; ${cure}`);
+    if (FILE_URL.test(url)) return;
     if (origin !== undefined && urlOf(origin)?.host !== host && !this.#origins.some((each) => each.origin === origin))
       throw new Refusal(403, `the origin '${origin}' is not allowed; ${cure}`);
   }

@@ -37,6 +37,7 @@ test("the name and the buttons follow a sign-in as another user, and an open dia
 test("data leave the page with the right to see them, although no new reading comes", async () => {
   const { id, result } = await tasks(stage.client).create({ type: "email", input: { to: "eve@example.com" } });
   result.catch(() => {});
+  await signIn("ada");
   await stage.open(`task/${id}`);
   await stage.sees("eve@example.com");
   await stage.page.route(/read=task&/, (route) => route.abort());

@@ -120,7 +120,7 @@ function Stale() {
 }
 
 function Screen() {
-  const [error] = useErrorBoundary(reportError);
+  const [error] = useErrorBoundary((thrown) => reportError(thrown));
   const View = SCREENS[route.value.screen]?.view;
   if (error) return <Heading title="This screen has failed" note={String(error)} />;
   return View ? <View {...route.value} /> : <Heading title="No such screen" note="Choose one from the menu." />;

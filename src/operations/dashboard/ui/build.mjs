@@ -23,7 +23,7 @@ const classicJsx = { name: "classic-jsx", setup: (plugin) => plugin.onLoad({ fil
 const LENT = new Set([
   "preact",
   "preact/hooks",
-  ...["api", "router", "stream", "tree", "parts/controls"].map((file) => resolve(UI, `${file}.js`)),
+  ...["api", "clock", "router", "stream", "tree", "parts/controls"].map((file) => resolve(UI, `${file}.js`)),
 ]);
 
 const borrowing = {

@@ -7,6 +7,7 @@ import "./screens/run.css";
 import * as preact from "preact";
 import * as hooks from "preact/hooks";
 import * as api from "./api.js";
+import * as clock from "./clock.js";
 import type * as Later from "./later-screens.js";
 import * as controls from "./parts/controls.js";
 import { useScript } from "./parts/layout-script.js";
@@ -17,7 +18,7 @@ import * as tree from "./tree.js";
 
 /** Returns a component that shows the screen of that name, once its script is there. */
 export function laterScreen(name: keyof typeof Later): preact.ComponentType<router.Route> {
-  Object.assign(globalThis, { lentModules: { preact, hooks, api, controls, router, stream, tree } });
+  Object.assign(globalThis, { lentModules: { preact, hooks, api, clock, controls, router, stream, tree } });
   return function LaterScreen(route) {
     const script = useScript<Record<typeof name, preact.ComponentType<router.Route>>>("later-screens.js");
     return <Loaded live={script}>{(screens) => preact.createElement(screens[name], route)}</Loaded>;

@@ -3,6 +3,7 @@ import { batch, computed, effect, signal } from "@preact/signals";
 import { PULSE_MS, type Session, type StreamEvent, type Viewer } from "../wire.js";
 import { type Failure, isLockout, isVisible, repeat, request } from "./api.js";
 import { eventsOf } from "./events.js";
+import { takeServerTime } from "./clock.js";
 import { token } from "./token.js";
 import { forgetRows, takeRows, tree } from "./tree.js";
 
@@ -53,7 +54,9 @@ async function follow(left: AbortSignal): Promise<void> {
 /** A stream keeps the cookies that opened it, so only a new request shows who is signed in now. A lockout ends the stream. */
 async function checkViewer(stream: AbortController, until: AbortSignal): Promise<void> {
   try {
-    const viewer = (await (await request({ read: "viewer" }, { signal: until })).json()) as Viewer;
+    const response = await request({ read: "viewer" }, { signal: until });
+    takeServerTime(response);
+    const viewer = (await response.json()) as Viewer;
     const known = session.peek();
     if (known !== null && !until.aborted) takeSession({ ...known, ...viewer });
   } catch (error) {

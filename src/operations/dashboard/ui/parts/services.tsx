@@ -5,6 +5,7 @@ import type { Payload, ShownError } from "../../../observe/payloads.js";
 import { countsText, type Owned, toneOfState } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { duration } from "../format.js";
+import { nowMs } from "../clock.js";
 import { href } from "../router.js";
 import { ActionButton } from "./action.js";
 import { Badge, Card, Facts, type Parent, Time } from "./layout.js";
@@ -83,12 +84,12 @@ export function Prose({ children }: Parent) {
 
 /** How long ago. */
 export function age(sinceMs: number) {
-  return <time title={new Date(sinceMs).toJSON()}>{duration(Date.now() - sinceMs)}</time>;
+  return <time title={new Date(sinceMs).toJSON()}>{duration(nowMs() - sinceMs)}</time>;
 }
 
 /** A time with its distance from now. */
 export function Deadline({ atMs }: { atMs: number }) {
-  const leftMs = atMs - Date.now();
+  const leftMs = atMs - nowMs();
   return (
     <span>
       <Time atMs={atMs} />{" "}

@@ -2,6 +2,7 @@
 import type { Read } from "../../../observe/model.js";
 import type { Owned } from "../../../observe/words.js";
 import { duration } from "../format.js";
+import { nowMs } from "../clock.js";
 import { Heading, Time } from "../parts/layout.js";
 import { ActiveFilters, hrefWith, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { ExplainButton } from "../parts/reading.js";
@@ -79,7 +80,7 @@ function Runs({ value, filter }: { value: Read<"runs">; filter: Route["query"] }
           </>
         ),
         Created: ({ createdMs }) => <Time atMs={createdMs} />,
-        Duration: ({ createdMs, endedMs }) => <time>{duration((endedMs ?? Date.now()) - createdMs)}</time>,
+        Duration: ({ createdMs, endedMs }) => <time>{duration((endedMs ?? nowMs()) - createdMs)}</time>,
         ...(value.items.some(({ actor }) => actor) && { Owner: (run: Owned) => <Owner of={run} /> }),
         Actions: ({ id, actions, isAwaited }) => (
           <Actions of={actions} id={id} isAwaited={isAwaited}>

@@ -2,6 +2,7 @@
 import { nodeProblems } from "../../../../observe/problems/nodes.js";
 import type { Problem } from "../../../../observe/problems/problem.js";
 import { withLocalTimes } from "../../format.js";
+import { nowMs } from "../../clock.js";
 import { Badge, Card } from "../../parts/layout.js";
 import { titled } from "../../parts/node-state.js";
 import { href } from "../../router.js";
@@ -23,7 +24,7 @@ export function Attention({ pool }: { pool: Entry }) {
   const { value, failure } = useOverviewReading("attention", {});
   const incidents = useOverviewReading("incidents", {});
   const rows = flatten(tree.value.top ?? pool).map(({ row }) => row);
-  const found = [...nodeProblems(rows, incidents.value ?? [], Date.now(), value), ...(value ?? [])];
+  const found = [...nodeProblems(rows, incidents.value ?? [], nowMs(), value), ...(value ?? [])];
   const problems = found.toSorted((one, other) => Number(isSevere(other)) - Number(isSevere(one)));
   const whyUnknown = whyStale.value || pool.row.unseen || (failure ?? incidents.failure)?.message;
   if (whyUnknown) problems.unshift(outOfDate(whyUnknown));
