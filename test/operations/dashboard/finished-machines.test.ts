@@ -59,6 +59,7 @@ test("a machine that was stopped on its way is neither finished nor unreachable"
   await root.terminateChild("cow-0");
   await stage.open("machines");
   await stage.sees(/farm.cow-0\W+Stopped/, "Machine nodes");
+  expect(await stage.page.locator("main").innerText()).not.toMatch(/finished|unreachable/i);
 });
 
 test("the filter finds a machine by a part of its path, beyond the first 200", async () => {
@@ -67,4 +68,5 @@ test("the filter finds a machine by a part of its path, beyond the first 200", a
   await stage.sees(/farm.cow-99\s+cow\s+Active/, "Machine nodes");
   await stage.page.getByRole("searchbox").fill("cow-257");
   await stage.sees(/farm.cow-257\s+cow\s+Active/, "Machine nodes");
+  expect(await stage.page.getByRole("link", { name: "farm.cow-" }).allInnerTexts()).toEqual(["farm.cow-257"]);
 });

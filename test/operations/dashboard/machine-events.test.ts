@@ -6,6 +6,7 @@ import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind } from "../../../src/app.js";
 import { createNode, machineAt, type Node, type StartContext } from "../../../src/index.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
+import { incidentProblems } from "../../../src/operations/observe/problems/incidents.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { showFarm } from "./machine-stage.js";
 import { PATIENT } from "./shop.js";
@@ -54,6 +55,8 @@ test("a machine whose context holds a socket says whether it has ignored a perso
   await stage.open("machine/farm.gate");
   await expectSendsToGate("farm.gate");
   await stage.look("sent-to-machine");
+  await stage.open("sequence");
+  await expect.poll(() => stage.page.locator("main").innerHTML()).toContain("open from operator ada");
 });
 
 test("a live actor takes a person's event from its page", async () => {
@@ -72,7 +75,7 @@ test("a live actor takes a person's event from its page", async () => {
 test("a chart names the parts of a combined guard", async () => {
   await showFarm(stage, { children: [{ id: "gate", machine: gate }] });
   await stage.open("machine/farm.gate");
-  await stage.sees("[and(isPaid, not(isLate))]", "Statechart");
+  await expect.poll(() => stage.page.locator("main").innerText()).toContain("open [and(isPaid, not(isLate))]");
 });
 
 test("an ignored event is still shown after a quick timer has taken 100 steps, for a node and a live actor", async () => {
@@ -103,4 +106,30 @@ test("a crash shows the data of its event, and its error once", async () => {
   await stage.sees(/fill.*Crashed.*"litres":900/s, "Recent events");
   expect((await stage.page.locator("main").innerText()).match(/the tank has burst/g)).toHaveLength(1);
   await stage.look("crash-data");
+});
+
+test("each incident of an escalation leads to the machine that has crashed", async () => {
+  const well = ({ path, transport }: StartContext): Node =>
+    createNode({
+      ...PATIENT,
+      path,
+      transport,
+      supervision: { intensity: 0 },
+      children: [{ id: "pump", machine: pump }],
+    });
+  const onFailure = (): "escalate" => "escalate";
+  const yard = ({ path, transport }: StartContext): Node =>
+    createNode({ ...PATIENT, path, transport, children: [{ id: "well", start: well, onFailure }] });
+  const { root, observer } = await showFarm(stage, { children: [{ id: "yard", start: yard }] });
+  await expect(machineAt(root, "farm.yard.well.pump").send({ type: "fill" })).rejects.toThrow("burst");
+  await stage.open("incidents");
+  await stage.sees(/Restart\s+farm.yard\s+restarts.*Open the last crash/, "Newest first");
+  const links = stage.page.getByRole("link", { name: "Open the last crash" });
+  const targets = await Promise.all((await links.all()).map((link) => link.getAttribute("href")));
+  expect(new Set(targets)).toEqual(new Set(["#/machine/farm.yard.well.pump?show=crash"]));
+  const problems = incidentProblems(await observer.read("incidents", {}), 0, new Set());
+  expect(problems.map(({ link }) => link)).toEqual([["machine", "farm.yard.well.pump", { show: "crash" }]]);
+  await stage.look("escalation");
+  await stage.press(links.first());
+  await stage.sees("The state machine crashed on fill: the tank has burst");
 });

@@ -1,7 +1,7 @@
 /** A small tree of users' machines over a stage's NATS server, with the dashboard on its root. */
 import { onTestFinished } from "vitest";
 import { dashboard } from "../../../src/dashboard.js";
-import { createNode, type Node, type NodeOptions } from "../../../src/index.js";
+import { createNode, type Node } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { PATIENCE_MS } from "../../support/patience.js";
@@ -11,11 +11,11 @@ import type { Stage } from "./stage.js";
 /** Opens the dashboard of a root named `farm`, as ada, who may see and do everything. */
 export async function showFarm(
   stage: Stage,
-  options: Partial<NodeOptions>,
+  options: Partial<Parameters<typeof createNode>[0]>,
 ): Promise<{ root: Node; observer: Observer }> {
   const transport = await connectNats({ servers: stage.server.url, tree: "farm" });
   onTestFinished(() => transport.close());
-  const root = createNode({ ...PATIENT, path: "farm", transport, logger: "silent", ...options } as NodeOptions);
+  const root = createNode({ ...PATIENT, path: "farm", transport, logger: "silent", ...options });
   onTestFinished(() => root.stop());
   await root.start();
   await root.until("SYNCHRONIZED");

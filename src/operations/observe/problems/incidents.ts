@@ -6,6 +6,7 @@ import { spokenDuration } from "../../../../machines/state/spoken-duration.js";
 import { givenUpActorOf } from "../../../tree/protocol/given-up-actor.js";
 import type { Incident } from "../../../tree/protocol/incident.js";
 import { CRASHED } from "../../../tree/protocol/machine-events.js";
+import { crashOriginOf } from "../crash-origin.js";
 import { NAMED_MAX, type Problem } from "./problem.js";
 
 const LISTED_MS = 300_000;
@@ -48,7 +49,7 @@ function givenUpProblems(incidents: readonly Incident[]): readonly Problem[] {
 /** The latest of each machine. */
 function crashProblems(incidents: readonly Incident[]): readonly Problem[] {
   const crashes = incidents.filter(({ kind, text }) => kind === "restart" && text.includes(CRASHED));
-  const byPath = new Map(crashes.map(({ path, text }) => [path, text.slice(text.indexOf(CRASHED) + CRASHED.length)]));
+  const byPath = new Map(crashes.map((crash) => [crashOriginOf(crash) ?? crash.path, causeOf(crash)]));
   return [...byPath].slice(-NAMED_MAX).map(([path, cause]) => ({
     state: "warning",
     text: `The machine ${path} has crashed: ${cause}`.slice(0, TEXT_LENGTH_MAX),
@@ -56,6 +57,10 @@ function crashProblems(incidents: readonly Incident[]): readonly Problem[] {
     link: ["machine", path, { show: "crash" }],
     commands: `see the crash with "fractal-tree machine explain ${path}"`,
   }));
+}
+
+function causeOf({ text }: Incident): string {
+  return text.slice(text.indexOf(CRASHED) + CRASHED.length);
 }
 
 function dropProblems(incidents: readonly Incident[]): readonly Problem[] {

@@ -7,7 +7,7 @@ import { useReading } from "../api.js";
 import { count } from "../format.js";
 import { Choice } from "../parts/controls.js";
 import { Card, Heading, Notice, Time } from "../parts/layout.js";
-import { toneOfStatus } from "../parts/machine-parts.js";
+import { senderText, toneOfStatus } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
 import { href, type Route } from "../router.js";
 
@@ -189,7 +189,7 @@ function Step({ of, lanes, receiver }: { of: MachineStep; lanes: readonly string
   const senderLane = senderLaneOf(of, lanes);
   const [start, end] = [lanes.indexOf(senderLane), lanes.indexOf(to)];
   const hasProblem = whyIgnored !== undefined || error !== undefined;
-  const sender = from && ` from ${of.isFromMachine ? "" : "code in "}${from}`;
+  const sender = from && ` from ${senderText(from, of.isFromMachine)}`;
   const whole = `${event}${sender} to ${to}${state && `, then in ${state}`}`;
   const way = start < end ? "right" : "left";
   const arrowStyle = { gridColumn: `${middleOf(Math.min(start, end))} / ${middleOf(Math.max(start, end))}` };
