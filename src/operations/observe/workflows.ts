@@ -41,7 +41,10 @@ export const RUN_READINGS = {
     const latest = await list({ ...scope, limit: COUNTED_MAX });
     const isPartial = latest.length === COUNTED_MAX;
     const readPage = async () => {
-      if (show !== undefined) return windowOf((await keptUnhandledRuns(source)).items, range);
+      if (show !== undefined) {
+        const unhandled = await keptUnhandledRuns(source);
+        return { ...windowOf(unhandled.items, range), isCut: unhandled.isPartial };
+      }
       if (isPartial)
         return await readWindow(range, (part) => list({ ...scope, ...part, ...present({ status }) }, COUNTED_MAX));
       return windowOf(
