@@ -94,6 +94,7 @@ test("a bulk action shows its count, its progress, and then its outcome", async 
   await dialogSays("This will cancel 12 runs");
   await confirmButton().click();
   await dialogSays("Still running: 1 of 12 done");
+  expect(await confirmButton().isDisabled()).toBe(true);
   await stage.look("progress");
   rest.open();
   await dialogSays(/^(?!.*Still running).*12 runs cancelled/s);

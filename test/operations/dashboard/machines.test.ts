@@ -249,6 +249,7 @@ test("actors are filtered by their index, and migrated, resumed and deleted in b
 
   await stage.open("actors/payment");
   await press("Migrate all");
+  await expect.poll(() => stage.page.locator("dialog").innerText()).toContain("will migrate 4 actors");
   expect(await stage.confirm()).toBe("4 payment actors migrated");
   expect(await stage.page.getByRole("button", { name: "Delete all" }).count()).toBe(0);
   await stage.open("actors/payment?status=paused");
@@ -262,7 +263,9 @@ test("actors are filtered by their index, and migrated, resumed and deleted in b
   await filterBy("region=south");
   await stage.page.getByLabel("Changed since").fill("2020-01-01");
   await press("Delete all");
-  await expect.poll(() => stage.page.locator("dialog").innerText()).toMatch(/region=south.*2020-01-01.*list: 1/s);
+  await expect
+    .poll(() => stage.page.locator("dialog").innerText())
+    .toMatch(/region=south.*2020-01-01.*will delete 1 actor,/s);
   await stage.look("actors-delete");
   expect(await stage.confirm()).toMatch(/^1 payment actor deleted/);
   const left = async () => (await payments.list()).map(({ id, states }) => `${id} ${states.join()}`);
