@@ -3,8 +3,9 @@ import { Pool } from "pg";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { type App, connectApp, operation, startApp, workflow } from "../../src/app.js";
+import { run } from "../../src/cli/terminal/run.js";
 import { recorder } from "../app/shop.js";
-import { PATIENTLY } from "../support/patience.js";
+import { PATIENCE_MS, PATIENTLY } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 const HOUR_MS = 3_600_000;
@@ -75,6 +76,18 @@ it("has a replica with the declaration check for one without, and rejects the si
   await expect(sender.workflows.signal(later, "approved", { by: 42 })).rejects.toThrow(
     "no process that defines the workflow review answers",
   );
+});
+
+it("has a replica check the signal of a command", async () => {
+  await using app = await shop("command").declaring();
+  const id = await app.workflows.start("review");
+  const flags = ["--storage", storage, "--schema", "command", "--timeout-ms", String(PATIENCE_MS)];
+  const printed = [vi.spyOn(console, "error").mockReturnValue(), vi.spyOn(console, "log").mockReturnValue()] as const;
+  onTestFinished(() => printed.forEach((spy) => spy.mockRestore()));
+  expect(await run(["signal", id, "approved", '{"by":42}', ...flags]).catch(() => 1)).not.toBe(0);
+  expect(await run(["signal", id, "approved", '{"by":"ada"}', ...flags])).toBe(0);
+  await app.workflows.signal(id, "opened");
+  expect(await outputOf(app, id)).toEqual({ by: "ada!" });
 });
 
 it("rejects an invalid signal in a transaction", async () => {
