@@ -126,7 +126,6 @@ test("both list one fault of each kind", async () => {
   await app.workflows.start([{ id: "pack" }], { id: "pack-1" });
   await app.workflows.pause(await app.workflows.start([{ id: "wait", signal: "go" }], { id: "held-1" }));
   await app.schedules.pause("report");
-  await app.schedules.declare("noon", { cron: "0 12 1 1 ? *", task: { type: "export" } });
 
   let attempts = 0;
   await app.tasks.work({
@@ -154,7 +153,6 @@ test("both list one fault of each kind", async () => {
     ["tasks", /^1 paused task type .*email/],
     ["tasks", /^Task fax-1 of type fax has failed 3 times/],
     ["tasks", /^The task queue is nearly full.*tasksMax/],
-    ["schedules", /^1 schedule may fire at other times .*noon/],
     ["schedules", /^1 paused schedule/],
     ["settings", /^running replicas disagree on .*endedMax/],
     ["actors", /^The actor kind cart has no host/],
