@@ -7,6 +7,7 @@ import { Heading, Time } from "../parts/layout.js";
 import { ActiveFilters, hrefWith, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { ExplainButton } from "../parts/reading.js";
 import { Actions, Chips, Deadline, Hosted, Meter, Name, Owner, State, UndoState } from "../parts/services.js";
+import { DeleteRun } from "../parts/settling.js";
 import { BulkRuns } from "../parts/work-actions.js";
 import type { Route } from "../router.js";
 import { replicaPool } from "../tree.js";
@@ -82,9 +83,10 @@ function Runs({ value, filter }: { value: Read<"runs">; filter: Route["query"] }
         Created: ({ createdMs }) => <Time atMs={createdMs} />,
         Duration: ({ createdMs, endedMs }) => <time>{duration((endedMs ?? nowMs()) - createdMs)}</time>,
         ...(value.items.some(({ actor }) => actor) && { Owner: (run: Owned) => <Owner of={run} /> }),
-        Actions: ({ id, actions, isAwaited }) => (
+        Actions: ({ id, actions, isAwaited, ...run }) => (
           <Actions of={actions} id={id} isAwaited={isAwaited}>
             <ExplainButton kind="run" id={id} />
+            <DeleteRun of={{ id, ...run }} />
           </Actions>
         ),
       }}
