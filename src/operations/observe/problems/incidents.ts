@@ -7,7 +7,6 @@ import { givenUpActorOf } from "../../../tree/protocol/given-up-actor.js";
 import type { Incident } from "../../../tree/protocol/incident.js";
 import { CRASHED } from "../../../tree/protocol/machine-events.js";
 import { crashOriginOf } from "../crash-origin.js";
-import { crashOriginOf } from "../crash-origin.js";
 import { NAMED_MAX, type Problem } from "./problem.js";
 
 const LISTED_MS = 300_000;
