@@ -37,8 +37,8 @@ async function served(handler: RequestListener): Promise<string> {
   return server.url;
 }
 
-/** Uses the stream, a reading, an action, and the scripts that the page loads later. */
-async function operate(link: string): Promise<void> {
+/** Uses the stream, a reading, an action, and the scripts that the page loads later. Returns the state of the task that it cancels. */
+async function operate(link: string): Promise<string> {
   const { page } = stage;
   const { id, result } = await tasks(stage.client).create({ type: "email" });
   result.catch(() => {});
@@ -48,16 +48,16 @@ async function operate(link: string): Promise<void> {
   await page.goto(`${url}#/task/${id}`);
   await stage.press(page.getByRole("button", { name: "Cancel", exact: true }));
   await stage.confirm();
-  expect((await tasks(stage.client).explain(id)).state).toBe("cancelled");
   await page.goto(`${url}#/sequence`);
   await stage.sees("From the machines' recent histories");
   await page.goto("about:blank");
+  return (await tasks(stage.client).explain(id)).state;
 }
 
 test.each(["/admin/ops", "/admin/ops/"])("an operator works at %s in a router of Express", async (path) => {
   const board = boardWith();
   const app = express().use(express.json()).use("/admin", express.Router().use("/ops", board));
-  await operate(board.link((await served(app)) + path));
+  expect(await operate(board.link((await served(app)) + path))).toBe("cancelled");
 });
 
 test("an operator works in a plugin of Fastify", async () => {
@@ -65,7 +65,7 @@ test("an operator works in a plugin of Fastify", async () => {
   const app = Fastify({ forceCloseConnections: true });
   await app.register(async (admin) => void admin.all("/ops", board.fastify), { prefix: "/admin" });
   onTestFinished(() => app.close());
-  await operate(board.link(`${await app.listen({ host: "127.0.0.1", port: 0 })}/admin/ops`));
+  expect(await operate(board.link(`${await app.listen({ host: "127.0.0.1", port: 0 })}/admin/ops`))).toBe("cancelled");
 });
 
 test("Fastify closes while a page is open", async () => {
@@ -75,7 +75,7 @@ test("Fastify closes while a page is open", async () => {
   await stage.page.goto(board.link(`${await app.listen({ host: "127.0.0.1", port: 0 })}/ops`));
   await stage.sees("Healthy");
   await app.close();
-  await stage.sees("Stale since");
+  await expect.poll(() => stage.page.locator("main").innerText()).toContain("Stale since");
 });
 
 /** Ends TLS, and takes `/ops` off the path. Chromium resolves every name below `localhost` to the loopback address. */
@@ -102,7 +102,7 @@ test.each([true, false])("an operator works behind a TLS proxy in origins (it ke
   const origin = `https://ops.localhost:${port}`;
   const board = boardWith({ origins: [origin] });
   await startTlsProxy(port, await served(board), keepsHost);
-  await operate(board.link(`${origin}/ops`));
+  expect(await operate(board.link(`${origin}/ops`))).toBe("cancelled");
 });
 
 test("behind a TLS proxy that is not in origins, the page or its first action names the option", async () => {
@@ -167,7 +167,8 @@ test("a durable actor on a host whose clock is behind is drawn after its sender"
   const bell = await startHost("bell", 0, { machine });
   await machineAt(stage.client, bell.path).send({ type: "ring" });
   await stage.open(`sequence/${bell.path}`);
-  await stage.sees(/ring.*add.*The clock of bill\/1 is about [\d,]{6} ms behind/s, "Sequence diagram");
+  await stage.sees(/The clock of bill\/1 is about [\d,]{6} ms behind/, "Sequence diagram");
+  await expect.poll(() => stage.page.locator("main ol").innerText()).toMatch(/ring.*add/s);
   await stage.look("sequence-late-host");
 });
 

@@ -67,7 +67,7 @@ test.each(["an-outdated-token-of-yesterday", "cut…off"])(
     await page.goto(`${stage.url}#/?token=${token}`);
     await page.getByText("Live", { exact: true }).waitFor();
     await page.reload();
-    await page.getByText("Live", { exact: true }).waitFor();
+    await expect.poll(() => page.locator(".presence").innerText()).toMatch(/^Live/);
   },
 );
 
@@ -77,7 +77,7 @@ test("a link with a new valid token replaces the old one, also in a tab that was
   const page = await stage.page.context().newPage();
   onTestFinished(() => page.close());
   await page.goto(link);
-  await stage.sees("Healthy");
+  await expect.poll(presence).toMatch(/^Live/);
 });
 
 test("the inspector's page keeps its valid token, and is emptied when that token is no longer valid", async () => {
