@@ -82,10 +82,9 @@ it("has a replica check the signal of a command", async () => {
   await using app = await shop("command").declaring();
   const id = await app.workflows.start("review");
   const flags = ["--storage", storage, "--schema", "command", "--timeout-ms", String(PATIENCE_MS)];
-  const printed = [vi.spyOn(console, "error").mockReturnValue(), vi.spyOn(console, "log").mockReturnValue()] as const;
-  onTestFinished(() => printed.forEach((spy) => spy.mockRestore()));
-  expect(await run(["signal", id, "approved", '{"by":42}', ...flags])).not.toBe(0);
-  expect(String(printed[0].mock.calls)).toContain("by: Invalid input");
+  const printed = vi.spyOn(console, "log").mockReturnValue();
+  onTestFinished(() => printed.mockRestore());
+  await expect(run(["signal", id, "approved", '{"by":42}', ...flags])).rejects.toThrow("by: Invalid input");
   expect(await run(["signal", id, "approved", '{"by":"ada"}', ...flags])).toBe(0);
   await app.workflows.signal(id, "opened");
   expect(await outputOf(app, id)).toEqual({ by: "ada!" });

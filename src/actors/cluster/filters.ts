@@ -24,7 +24,8 @@ export type TypedIndex = NonNullable<ActorFilter["index"]> & { readonly [INDEX_T
 /** @throws InvalidOptionError */
 export function filterOf(options: ActorCountOptions): ActorFilter {
   const { state, status, version, tags, index, updatedSinceMs: since, updatedBeforeMs: before } = options;
-  const indexTexts = (index as TypedIndex | undefined)?.[INDEX_TEXTS];
+  const typed: TypedIndex = index ?? {};
+  const indexTexts = typed[INDEX_TEXTS];
   return {
     ...(state !== undefined && { states: statesOf(state).map((path) => text("state", path)) }),
     ...(status !== undefined && { status: oneOf("status", status, ["active", "paused", "done"]) }),
