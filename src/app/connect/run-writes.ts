@@ -10,7 +10,7 @@ import { CHECKS } from "../../workflows/argument-checks.js";
 import { isDeclaredWorkflow } from "../../workflows/declarations/builder.js";
 import { signalValueOf } from "../../workflows/declarations/checked-signal.js";
 import { checkWorkflow } from "../../workflows/definition/definition-checks.js";
-import { boundedJson, checkName } from "../../workflows/definition/json.js";
+import { checkName } from "../../workflows/definition/json.js";
 import { createInTransaction } from "../../workflows/orchestration/creation.js";
 import { RUN_DEFAULTS, type RunOptions } from "../../workflows/orchestration/options.js";
 import { queueSignal } from "../../workflows/orchestration/queued-signals.js";
@@ -50,10 +50,9 @@ export function runWrites(writer: Writer): Pick<Workflows, "start" | "signal"> {
       const { transaction, expectedVersion, step, reason, by = path, writes = [] } = options;
       if (expectedVersion !== undefined)
         throw new InvalidOptionError("expectedVersion", expectedVersion, "left out with connectApp");
-      const { value: raw, checkedFor } = signalValueOf(given);
-      const value = boundedJson("value", raw, RUN_DEFAULTS.valueBytesMax);
+      const value = signalValueOf(given, RUN_DEFAULTS.valueBytesMax);
       const names = { id: checkName("id", id), name: checkName("name", name) };
-      const sent = { ...names, value, checkedFor, by, ...(step && { step }), ...(reason && { reason }) };
+      const sent = { ...names, ...value, by, ...(step && { step }), ...(reason && { reason }) };
       const run = (session: SqlSession): Promise<void> => queueSignal({ node, state }, session, sent, writes);
       const wait = waitOptionsOf(options);
       database.checkReadable(WORKFLOW_LEDGER);

@@ -62,8 +62,10 @@ export function typedWrites<Types extends WorkflowTypes>(
   return {
     start: async (input, options = {}) => flows.start(definitionOf(), await withInput(declared, input, options)),
     signal: async (id: string, signal: string, value?: unknown, options?: ChangeOptions) => {
-      const valid = await validateArgument("value", declared.signals.get(signal) ?? null, value);
-      await flows.signal(id, signal, new CheckedValue(declared.definition.name, valid), options);
+      const schema = declared.signals.get(signal);
+      if (schema === undefined) return await flows.signal(id, signal, value, options);
+      const valid = await validateArgument("value", schema, value);
+      await flows.signal(id, signal, new CheckedValue(definitionOf(), valid, value), options);
     },
   };
 }

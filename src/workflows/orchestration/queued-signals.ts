@@ -48,7 +48,7 @@ interface SignalSender {
 export async function queueSignal(
   { node, state, schemas }: SignalSender,
   transaction: SqlSession,
-  { checkedFor, ...sent }: Omit<QueuedSignal, "createdMs"> & SignalValue,
+  { checkedFor, original, ...sent }: Omit<QueuedSignal, "createdMs"> & SignalValue,
   writes: readonly UserWrite[],
 ): Promise<void> {
   if (state.signals === undefined) throw needsPostgres();
@@ -61,8 +61,8 @@ export async function queueSignal(
   let queued: QueuedSignal = { ...sent, createdMs: run.summary.createdMs };
   // Asking another process would need a second connection, while the caller's transaction may hold the last one.
   if (unchecked !== null && schemas?.has(unchecked) === true)
-    queued = { ...queued, value: await schemas.check(unchecked, sent.name, sent.value) };
-  else if (unchecked !== null) queued = { ...queued, unchecked };
+    queued = { ...queued, value: await schemas.check(unchecked, sent.name, original()) };
+  else if (unchecked !== null) queued = { ...queued, value: original(), unchecked };
   run.nowMs = wallMs(node.clock);
   advance(run);
   const outcome = apply(run, queued, signal);
@@ -92,15 +92,31 @@ async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSig
   const decoded = decodeRecord(stored);
   const { id, name, key } = decoded;
   try {
-    const checked = await port.schemas.checkQueued(decoded);
+    const checked = await check(port, decoded);
     await port.write(id, { apply: (run) => apply(run, checked, signalInTime), writes: [queue.removal(key)] }); // WQ1
   } catch (error) {
     if (codeOf(error) === SIGNAL_TAKEN) return;
     if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND", "INVALID_OPTION"].includes(codeOf(error))) throw error;
     if (!(await queue.remove(key))) return;
     const core = coreOf(port.node);
-    const loss = { target: `the run ${id}`, type: `the committed signal ${name}`, count: 1, why: textOf(error) };
-    if (core !== undefined) countLoss(core, loss, { event: "workflows.signalDropped", runId: id, signal: name });
+    // An incident shows the reason to everybody, and a schema's text may quote the value.
+    const isInvalid = codeOf(error) === "INVALID_OPTION";
+    const why = isInvalid ? "its schema has rejected its value" : textOf(error);
+    const loss = { target: `the run ${id}`, type: `the committed signal ${name}`, count: 1, why };
+    const fields = { event: "workflows.signalDropped", runId: id, signal: name };
+    if (core !== undefined) countLoss(core, loss, isInvalid ? { ...fields, issues: textOf(error) } : fields);
+  }
+}
+
+/** A signal does not wait for its check once its run is cancelled or deleted. */
+async function check({ schemas, state }: SignalsPort, queued: StoredSignal): Promise<QueuedSignal> {
+  try {
+    return await schemas.checkQueued(queued);
+  } catch (error) {
+    const [run] = await state.list({ ids: [queued.id] });
+    if (run?.createdMs !== queued.createdMs) throw runNotFound(queued.id);
+    if (run.status !== "cancelled") throw error;
+    throw new OrchestrationError("WORKFLOW_REFUSED", `cannot signal run ${queued.id}: it is cancelled`);
   }
 }
 

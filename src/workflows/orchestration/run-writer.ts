@@ -28,6 +28,8 @@ export interface Operation {
   readonly create?: () => Run;
   /** With `create`: the caller gave the id, which the run then holds for a while after a bound has deleted it. */
   readonly holdsId?: boolean;
+  /** It cancels the whole run, so it need not wait for a queued signal that cannot be checked. */
+  readonly cancelsRun?: boolean;
   /** Written with it, if it has done something. */
   readonly writes?: readonly UserWrite[];
   /** Takes its place if its writes fail. @default its caller gets their error */
@@ -141,7 +143,7 @@ export class RunWriter {
   }
 
   async #round(): Promise<void> {
-    const batch = this.#nextBatch();
+    let batch = this.#nextBatch();
     const isKnown = this.#run !== null && this.#run.summary.version >= this.#wanted;
     const isNew = this.#run === null && !this.#isContended && batch[0]?.create !== undefined;
     if (!isKnown && !isNew) await this.#load();
@@ -149,9 +151,25 @@ export class RunWriter {
     if (run === null) return this.#missing(batch);
     const { clock, state, schemas } = this.#port;
     run.nowMs = wallMs(clock);
-    const removals =
-      state.signals && hasOverdueSignalWait(run) ? await applySignalsInTime(run, state.signals, schemas) : []; // WQ3
-    const results = this.#apply(run, batch);
+    let removals: readonly UserWrite[] = [];
+    let results: readonly (boolean | Error)[] | undefined;
+    try {
+      if (state.signals && hasOverdueSignalWait(run)) removals = await applySignalsInTime(run, state.signals, schemas); // WQ3
+    } catch (error) {
+      const cancel = [...this.#operations].find(({ cancelsRun }) => cancelsRun === true);
+      if (cancel === undefined) throw error;
+      // It goes alone and before `advance`, which would let the wait time out.
+      const result = cancel.apply(run);
+      if (result !== true) {
+        if (!isKnown && batch.includes(cancel)) this.#answer(cancel, result); // WK4
+        await this.#unreserve();
+        return this.#forget();
+      }
+      advance(run);
+      batch = [cancel];
+      results = [result];
+    }
+    results ??= this.#apply(run, batch);
     if (isKnown && results.some((result, place) => result !== true && batch[place]?.caller !== undefined))
       return this.#forget(); // WK4
     this.#listener.decide(run);

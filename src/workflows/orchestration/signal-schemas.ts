@@ -7,11 +7,14 @@
  *
  * WSS1. A process without the declaration has a marked signal checked by an orchestrator that has it.
  * WSS2. If none answers, the signal is neither applied nor dropped: its sender gets an error, or it stays queued.
+ * WSS3. Only the declaration of the run's version checks. Once that is no longer deployed, the signal passes unchecked.
+ * WSS4. A queued signal stays queued while its schema hangs, and for `RETRY_MS` while it throws.
  */
 import { createHash } from "node:crypto";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import { decodeRecord, encodeRecord } from "../../../machines/workflows/typed-values.js";
+import { withDeadline } from "../../base/async/deadline.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { invalidData } from "../../base/data-checks.js";
 import { WrongStateError } from "../../base/errors.js";
@@ -21,7 +24,8 @@ import { contract, operation } from "../../tree/node/options/contract.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
 import type { DeclaredWorkflow } from "../declarations/builder-types.js";
 import { boundedJson } from "../definition/json.js";
-import type { Peer, QueuedSignal, StateManager } from "../state/state-manager.js";
+import { wallMs } from "../execution/waiting.js";
+import type { Peer, QueuedSignal, StateManager, StoredSignal } from "../state/state-manager.js";
 
 export interface SchemasPort {
   readonly node: Endpoint;
@@ -37,13 +41,20 @@ interface Question {
   readonly value: unknown;
 }
 
-/** The value as the schema transforms it, or why it is invalid. */
-type Verdict = { readonly value: unknown } | { readonly issues: string };
+/** The value as the schema transforms it, why it is invalid, or why the schema has not decided. */
+type Verdict =
+  | { readonly value: unknown }
+  | { readonly issues: string }
+  | { readonly failure: string; readonly hasThrown: boolean };
 
-/** The answer is null if the process lacks the declaration. */
-const schemasContract = contract("signalSchemas", 1, { check: operation<Question, Verdict | null>() });
+/** Null if the process lacks the declaration, and `otherVersion` if it has only those of other versions. */
+type Answer = Verdict | "otherVersion" | null;
 
-const ANSWER_MS = 3_000;
+const schemasContract = contract("signalSchemas", 1, { check: operation<Question, Answer>() });
+
+const CHECK_MS = 3_000;
+const ANSWER_MS = CHECK_MS + 1_000;
+const RETRY_MS = 300_000;
 
 export class SignalSchemas {
   readonly #port: SchemasPort;
@@ -51,6 +62,8 @@ export class SignalSchemas {
   readonly #declared = new Map<string, Map<number | undefined, DeclaredWorkflow["signals"]>>();
   readonly #seen = new WeakSet<DeclaredWorkflow>();
   readonly #unstoredMarks = new Set<string>();
+  /** When the schema first threw, by the key of the queued signal. */
+  readonly #throwingSinceMs = new Map<StoredSignal["key"], number>();
   #isServing = false;
 
   constructor(port: SchemasPort) {
@@ -70,7 +83,7 @@ export class SignalSchemas {
     this.setVersion(workflow, undefined);
     this.setVersion(workflow, definition.version);
     for (const name of signals.keys()) this.#unstoredMarks.add(markOf(definition.name, name));
-    if (signals.size > 0) this.#serve();
+    this.#serve(); // also without schemas, because a mark outlives its schema
   }
 
   /** Applies the workflow's schemas to the runs of this version. */
@@ -86,51 +99,69 @@ export class SignalSchemas {
     await Promise.all(Array.from(this.#unstoredMarks, store));
   }
 
-  has({ name }: WorkflowName): boolean {
-    return this.#declared.has(name);
+  has({ name, version }: WorkflowName): boolean {
+    return this.#declared.get(name)?.has(version) === true;
   }
 
-  /** Returns the value to apply. @throws InvalidOptionError; WrongStateError if no process can check it now */
+  /** Returns the value to apply. @throws InvalidOptionError; WrongStateError if it cannot be checked now */
   async check(workflow: WorkflowName, name: string, value: unknown): Promise<unknown> {
-    const question = { workflow, name, value };
-    const verdict = (await this.#checkHere(question)) ?? (await this.#checkElsewhere(question));
-    if ("issues" in verdict) throw invalidData("value", value, `valid by its schema (${verdict.issues})`);
+    const verdict = await this.#decide({ workflow, name, value });
+    if ("failure" in verdict) throw new WrongStateError(`cannot check the signal ${name}: ${verdict.failure}`);
+    if ("issues" in verdict) throw invalid(value, verdict.issues);
     return verdict.value;
   }
 
   /** Returns a queued signal with the value to apply. @throws InvalidOptionError; another error if it cannot be checked now */
-  async checkQueued(queued: QueuedSignal): Promise<QueuedSignal> {
-    const { unchecked, name, value } = queued;
+  async checkQueued(queued: StoredSignal): Promise<QueuedSignal> {
+    const { unchecked, id, key, name, value } = queued;
     if (unchecked === undefined) return queued;
-    try {
-      return { ...queued, value: await this.check(unchecked, name, value) };
-    } catch (error) {
-      if (!(error instanceof WrongStateError)) throw error;
-      // An orchestrator does not report that code, which usually means that its node has not started.
-      throw new Error(`a signal for run ${queued.id} stays queued: ${error.message}`, { cause: error });
-    }
+    const verdict = await this.#decide({ workflow: unchecked, name, value });
+    if ("value" in verdict) return { ...queued, value: verdict.value };
+    if ("issues" in verdict) throw invalid(value, verdict.issues);
+    if (verdict.hasThrown && this.#noteThrow(key) >= RETRY_MS) throw invalid(value, verdict.failure); // WSS4
+    // What a schema throws may quote the value. An orchestrator would not report a WrongStateError.
+    const why = verdict.hasThrown ? "its schema has thrown an error" : verdict.failure;
+    throw new Error(`the signal ${name} for run ${id} stays queued: ${why}`);
   }
 
-  async #checkHere({ workflow, name, value }: Question): Promise<Verdict | null> {
-    const versions = this.#declared.get(workflow.name);
-    if (versions === undefined) return null;
-    const schema = (versions.get(workflow.version) ?? versions.get(undefined))?.get(name);
+  /** Returns for how long the schema has thrown for this signal. */
+  #noteThrow(key: StoredSignal["key"]): number {
+    const nowMs = wallMs(this.#port.node.clock);
+    const sinceMs = this.#throwingSinceMs.get(key) ?? nowMs;
+    this.#throwingSinceMs.set(key, sinceMs);
+    for (const [other, ms] of this.#throwingSinceMs)
+      if (other !== key && nowMs - ms > 2 * RETRY_MS) this.#throwingSinceMs.delete(other);
+    return nowMs - sinceMs;
+  }
+
+  #decide(question: Question): Promise<Verdict> {
+    return this.has(question.workflow) ? this.#checkHere(question) : this.#checkElsewhere(question);
+  }
+
+  async #checkHere({ workflow, name, value }: Question): Promise<Verdict> {
+    const schema = this.#declared.get(workflow.name)?.get(workflow.version)?.get(name);
     if (schema === undefined) return { value };
-    const verdict = await this.#apply(schema, value);
-    if (value !== null || "value" in verdict) return verdict;
-    // A signal that was sent without a value has null.
-    const withoutValue = await this.#apply(schema, undefined);
-    return "value" in withoutValue ? withoutValue : verdict;
+    const apply = async (): Promise<Verdict> => {
+      const verdict = await this.#apply(schema, value);
+      if (value !== null || "value" in verdict) return verdict;
+      // A signal that was sent without a value has null.
+      const withoutValue = await this.#apply(schema, undefined);
+      return "issues" in withoutValue ? verdict : withoutValue;
+    };
+    const wait = { clock: this.#port.node.clock, what: "the signal's schema" };
+    return await withDeadline({ timeoutMs: CHECK_MS }, wait, apply).catch((error: unknown) => ({
+      failure: textOf(error),
+      hasThrown: false,
+    }));
   }
 
-  /** A schema that throws rejects the value. Otherwise that value would block its run's queue for ever. */
   async #apply(schema: StandardSchemaV1, value: unknown): Promise<Verdict> {
     try {
       const result = await schema["~standard"].validate(value);
       if (result.issues !== undefined) return { issues: describeIssues(result.issues) };
       return { value: boundedJson("value", result.value ?? null, this.#port.valueBytesMax) };
     } catch (error) {
-      return { issues: describeIssues([{ message: textOf(error) }]) };
+      return { failure: describeIssues([{ message: textOf(error) }]), hasThrown: true };
     }
   }
 
@@ -142,32 +173,37 @@ export class SignalSchemas {
     const peers = await state.peers();
     const definers = peers.filter(({ workflows = [] }) => workflows.some((each) => each.name === workflow.name));
     let failure = "";
+    let isDeployed = definers.length > 0;
     for (const peer of new Set([...definers, ...peers])) {
       try {
         const path = pathOf(peer);
-        const verdict = await node.call(path, schemasContract.check, encodeRecord(question), { timeoutMs: ANSWER_MS });
-        if (verdict !== null) return decodeRecord(verdict);
+        const answer = await node.call(path, schemasContract.check, encodeRecord(question), { timeoutMs: ANSWER_MS });
+        if (answer === "otherVersion") isDeployed = true;
+        else if (answer !== null) return decodeRecord(answer);
       } catch (error) {
         if (codeOf(error) !== "UNKNOWN_COMMAND" && definers.includes(peer)) failure = ` (${textOf(error)})`;
       }
     }
-    // The workflow is now deployed without a schema.
-    if (definers.length > 0 && failure === "") return { value };
-    throw new WrongStateError( // WSS2
-      `cannot check the signal ${name}: no process that defines the workflow ${workflow.name} answers${failure}; start one`,
-    );
+    if (isDeployed && failure === "") return { value }; // WSS3
+    const why = `no process that defines the workflow ${workflow.name} answers${failure}; start one`;
+    return { failure: why, hasThrown: false }; // WSS2
   }
 
   #serve(): void {
     const { node, signal } = this.#port;
     if (this.#isServing || signal.aborted) return;
     this.#isServing = true;
-    const check = async (question: Question): Promise<Verdict | null> => {
-      const verdict = await this.#checkHere(decodeRecord(question));
-      return verdict && encodeRecord(verdict);
+    const check = async (question: Question): Promise<Answer> => {
+      if (this.has(question.workflow)) return encodeRecord(await this.#checkHere(decodeRecord(question)));
+      const versions = this.#declared.get(question.workflow.name)?.keys() ?? [];
+      return [...versions].some((version) => version !== undefined) ? "otherVersion" : null;
     };
     onAbort(signal, node.serve(schemasContract, { check }));
   }
+}
+
+function invalid(value: unknown, issues: string): Error {
+  return invalidData("value", value, `valid by its schema (${issues})`);
 }
 
 /** A hash, because two names together may be longer than one may be. */

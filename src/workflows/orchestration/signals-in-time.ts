@@ -10,7 +10,7 @@ import { signalInTime } from "../../../machines/workflows/control.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import { decodeRecord } from "../../../machines/workflows/typed-values.js";
 import { ignoring } from "../../base/mishaps.js";
-import type { SignalQueue, UserWrite } from "../state/state-manager.js";
+import type { SignalQueue, StoredSignal, UserWrite } from "../state/state-manager.js";
 import type { SignalSchemas } from "./signal-schemas.js";
 
 /** Whether a step's wait for a signal has reached its deadline at the run's time. */
@@ -24,21 +24,24 @@ export function hasOverdueSignalWait({ steps, nowMs }: Run): boolean {
  * Applies the run's queued signals, and returns the writes that take them from the queue. Call it only with a run that
  * is loaded already: if another writer applies one of them first, this commit then loses by its version.
  * A signal that the run or its schema rejects stays queued, so that `applyQueuedSignals` reports it.
+ * If a signal cannot be checked now, this throws and leaves the run as it was.
  */
 export async function applySignalsInTime(
   run: Run,
   queue: SignalQueue,
   schemas: SignalSchemas,
 ): Promise<readonly UserWrite[]> {
-  const removals: UserWrite[] = [];
+  const valid: StoredSignal[] = [];
   for (const stored of await queue.ofRun(run.summary.id)) {
     const queued = decodeRecord(stored);
     if (queued.createdMs !== run.summary.createdMs) continue;
     const checked = await schemas.checkQueued(queued).catch(ignoring("INVALID_OPTION"));
-    if (checked === null) continue;
+    if (checked !== null) valid.push({ ...queued, value: checked.value });
+  }
+  const removals: UserWrite[] = [];
+  for (const queued of valid) {
     advance(run);
-    if (signalInTime(run, queued.name, checked.value, queued) === null)
-      removals.push(queue.removalIfQueued(queued.key));
+    if (signalInTime(run, queued.name, queued.value, queued) === null) removals.push(queue.removalIfQueued(queued.key));
   }
   return removals;
 }
