@@ -6,9 +6,9 @@ import { codeOf } from "../../base/mishaps.js";
 import type { Source } from "./source.js";
 
 /** Ends the wait, not the work. @throws WaitTimeoutError, the signal's reason */
-export function inTime<Value>(source: Source, what: string, answer: Promise<Value>): Promise<Value> {
+export function inTime<Value>(source: Source, what: string, answer: Promise<Value>, why = whyLate): Promise<Value> {
   const { endpoint, within } = source;
-  const timedOut = (): Error => new WaitTimeoutError(what, within.timeoutMs, whyLate(source));
+  const timedOut = (): Error => new WaitTimeoutError(what, within.timeoutMs, why(source));
   const deadline = new Deadline({ clock: endpoint.clock, ...within, timedOut });
   return deadline.race(answer).finally(() => deadline.close());
 }
@@ -40,13 +40,16 @@ export function watchProgress(source: Source): ProgressWatch {
     hasProgressed = true;
     source.onProgress?.(progress);
   };
+  let waitsFor = "";
+  const onWaiting = (reason: string): void => void (waitsFor = reason);
+  const why = (): string => waitsFor || whyLate(source);
   const wait = <Value>(what: string, answer: Promise<Value>): Promise<Value> =>
-    inTime({ ...source, within: untilOutcome(source) }, what, answer).catch((error: unknown) => {
+    inTime({ ...source, within: untilOutcome(source) }, what, answer, why).catch((error: unknown) => {
       if (!hasProgressed || codeOf(error) !== "WAIT_TIMED_OUT") throw error;
       hasProgressed = false;
       return wait(what, answer);
     });
-  return { source: source.onProgress === undefined ? source : { ...source, onProgress }, inTime: wait };
+  return { source: { ...source, onWaiting, ...(source.onProgress && { onProgress }) }, inTime: wait };
 }
 
 export function whyLate({ endpoint, root }: Source): string {

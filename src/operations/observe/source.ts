@@ -19,6 +19,8 @@ export interface Source {
   readonly memo: Memo;
   /** Receives the progress of a bulk action. */
   readonly onProgress?: ((progress: { readonly count: number; readonly total: number }) => void) | undefined;
+  /** Receives what an action is waiting for. A timeout gives that as its reason. */
+  readonly onWaiting?: ((why: string) => void) | undefined;
   /** Is called when an action has outlasted its timeout. With it, the wait for the outcome goes on. */
   readonly onOverdue?: (() => void) | undefined;
 }

@@ -9,6 +9,11 @@ type OwnAction = Exclude<NodeAction, "restart">;
 
 export const NOT_SUPERVISED = "no supervisor started it: restart its process where it was started";
 
+/** What ends a drain, as a clause. */
+export function drainEnd(isSupervised: boolean): string {
+  return isSupervised ? "until it is restarted" : "until its process is restarted, because no supervisor started it";
+}
+
 /** For each action, why it would do nothing now; empty if it would. */
 export function whyNot(node: OperatedNode): Record<NodeAction, string> {
   const { coordinator, children, uplink, work } = node;
@@ -46,11 +51,11 @@ const EFFECTS: Readonly<Record<OwnAction, (node: OperatedNode, who: Required<Nod
     else children.voice.probe();
     return state === "DISCONNECTED" ? "it tries again now" : "it has called its missing children again";
   },
-  drain({ rest, work }) {
+  drain({ rest, work, uplink }) {
     void rest.drain();
-    if (!work.executor.isDraining)
-      return "it lets its actors' promises finish, and then refuses new calls until it is restarted";
-    return `it refuses new calls until it is restarted; ${work.executor.size} left to finish`;
+    const until = drainEnd(uplink?.isOwned === true);
+    if (!work.executor.isDraining) return `it lets its actors' promises finish, and then refuses new calls ${until}`;
+    return `it refuses new calls ${until}; ${work.executor.size} left to finish`;
   },
   hold({ core, work, reporter }, who) {
     work.executor.beginHold({ ...who, atMs: Math.floor(core.options.clock.wallNow()) });

@@ -36,6 +36,8 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
   const result = { done: why === "", text: why || "its supervisor restarts it" };
   recordAction(node, { action: "restart", target: path, path, ...who, ...result }, caller);
   if (!result.done) return result;
+  const generation = node.owned.supervision.machine.get(id)?.generation ?? 0;
+  node.needIncidents().renewals.set(child, { generation, who: { by: who.by, caller: caller ?? node.core.path } });
   if (node.owned.isSingleton(id) && !node.owned.leads(id)) {
     node.owned.supervision.renew(id, `asked for by ${who.by}`);
     return { done: true, text: "its replica stands by for it again" };

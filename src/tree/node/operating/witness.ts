@@ -2,7 +2,7 @@
 import { isAvailableState } from "../../../../machines/node/available.js";
 import { isFailure } from "../../../../machines/supervision/supervised-child.js";
 import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
-import type { IncidentKind } from "../../protocol/incident.js";
+import type { Incident, IncidentKind } from "../../protocol/incident.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { NodeCore } from "../core/core.js";
 import type { StateChange } from "../core/events.js";
@@ -28,7 +28,9 @@ export function witnessDecision(node: OperatedNode, link: ChildLink, decided: Su
   if (decision === "cooling" && node.owned.isSingleton(link.id)) {
     troubled(node, link, "restart", `restarts on a standby, or here after its cooldown: ${reason}`);
   } else if (decision === "restarting" || decision === "cooling") {
-    troubled(node, link, "restart", `restarts${delayMs ? ` in ${Math.round(delayMs)} ms` : ""}: ${reason}`);
+    const renewal = node.incidents?.renewals.get(link);
+    const who = renewal?.generation === decided.generation ? renewal.who : undefined;
+    troubled(node, link, "restart", `restarts${delayMs ? ` in ${Math.round(delayMs)} ms` : ""}: ${reason}`, who);
   } else if (decision === "escalated") {
     troubled(node, link, "escalation", `its supervisor gives up: ${reason}`);
   } else if (decision === "killed") {
@@ -48,10 +50,16 @@ export function witnessRootConnection(root: OperatedNode, { connected }: { reado
   else root.needIncidents().note("outage", root.core.path, "its transport is disconnected");
 }
 
-function troubled(node: OperatedNode, subject: Subject, kind: IncidentKind, text: string): void {
+function troubled(
+  node: OperatedNode,
+  subject: Subject,
+  kind: IncidentKind,
+  text: string,
+  who?: Pick<Incident, "by" | "caller">,
+): void {
   const incidents = node.needIncidents();
   incidents.troubled.add(subject);
-  incidents.note(kind, subject.path, text);
+  incidents.note(kind, subject.path, text, who);
 }
 
 function recovered({ incidents }: OperatedNode, subject: Subject): void {
