@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidOptionError, InvalidPathError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { redactSecrets } from "../../base/secrets.js";
+import { isGone } from "../observe/gone.js";
 import { UnknownOutcomeError } from "../observe/unknown-outcome.js";
 import { Refusal } from "./guard.js";
 import type { SentFailure } from "./wire.js";
@@ -101,6 +102,7 @@ export function sendError(response: ServerResponse, error: unknown): void {
 
 export function failureOf(error: unknown): SentFailure {
   const failure = { code: codeOf(error), message: redactSecrets(textOf(error)) };
+  if (isGone(error)) return { ...failure, isGone: true };
   return error instanceof UnknownOutcomeError ? { ...failure, outcome: "unknown" } : failure;
 }
 

@@ -37,6 +37,8 @@ export interface SentFailure {
   readonly message: string;
   /** Present if an action may take effect all the same. */
   readonly outcome?: "unknown";
+  /** Present if the thing that was asked for does not exist. */
+  readonly isGone?: true;
 }
 
 /** The stream of an action ends with `done` or `failed`. */

@@ -24,6 +24,8 @@ export interface Failure {
   readonly status?: number;
   /** Present if an action may take effect all the same. */
   readonly outcome?: "unknown";
+  /** Present if the thing that was asked for does not exist. */
+  readonly isGone?: true;
 }
 
 /** Whether the server does not let this browser in. */
@@ -80,7 +82,7 @@ async function followAction(name: string, body: string, onRunning: (news: Runnin
   }
 }
 
-/** With both a value and a failure, the value is stale. */
+/** With both a value and a failure, the value is stale. A thing that is gone has no value. */
 export interface Live<Value> {
   readonly value?: Value;
   /** When the value came. */
@@ -102,7 +104,7 @@ export function useReading<Name extends ReadingName>(
   useEffect(() => {
     const left = new AbortController();
     const tell = (news: Live<unknown>): void => {
-      if (!left.signal.aborted) setLive((old) => ({ ...(old.key === key && old), ...news, key }));
+      if (!left.signal.aborted) setLive((old) => ({ ...(old.key === key && !news.failure?.isGone && old), ...news, key }));
     };
     if (isVisible.value) void repeat(() => readOnce(query, tell, left.signal), pauseMs, left.signal);
     return () => left.abort();
