@@ -1,5 +1,5 @@
 /** Tells a thing that does not exist from one that cannot be read at present. A page keeps showing only the latter. */
-import { RequestRefusedError, WrongStateError } from "../../base/errors.js";
+import { RequestRefusedError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 
 const CODES: ReadonlySet<string> = new Set([
@@ -11,9 +11,6 @@ const CODES: ReadonlySet<string> = new Set([
   "UNKNOWN_BARRIER",
 ]);
 
-/** For a thing whose service answers with null instead of an error. */
-export class GoneError extends WrongStateError {}
-
 export function isGone(error: unknown): boolean {
-  return error instanceof GoneError || CODES.has(error instanceof RequestRefusedError ? error.reason : codeOf(error));
+  return CODES.has(error instanceof RequestRefusedError ? error.reason : codeOf(error));
 }

@@ -25,6 +25,8 @@ export interface KeptEvidence {
   readonly report: string | null;
   /** EVS3 */
   explainsAbsence: boolean;
+  /** Whether the same machine has started again and finished. EVS3 and EVS4 hold for this too. It does not travel. */
+  precedesFinish?: boolean;
 }
 
 /** What the store needs of a node's core. */
@@ -74,12 +76,12 @@ export function nodeEnded(node: EvidenceNode): void {
 /** EVS3 */
 export function runStarted(transport: object, name: string): void {
   const kept = keptEvidence(transport, name);
-  if (kept !== undefined) kept.explainsAbsence = false;
+  if (kept !== undefined) kept.explainsAbsence = kept.precedesFinish = false;
 }
 
 /** As `runStarted`, for the node at the path and all below it. */
 export function outdateBelow(transport: object, path: string): void {
-  for (const kept of evidenceBelow(path, transport)) kept.explainsAbsence = false;
+  for (const kept of evidenceBelow(path, transport)) kept.explainsAbsence = kept.precedesFinish = false;
 }
 
 export function keptEvidence(transport: object, name: string): KeptEvidence | undefined {

@@ -54,6 +54,26 @@ test("twelve machines that have finished are shown so, with their last state", a
   expect((await explainNode(observer.source, "farm")).lines).toEqual(["farm is SYNCHRONIZED"]);
 });
 
+test("a machine that crashed before it finished still shows that crash", async () => {
+  const kick = (): never => {
+    throw new Error("bucket kicked");
+  };
+  const machine = createMachine({
+    initial: "grazing",
+    states: { grazing: { on: { milk: { actions: kick }, sell: "sold" } }, sold: { type: "final" } },
+  });
+  const { root, observer } = await showFarm(stage, { children: [{ id: "cow", machine }] });
+  const read = () => observer.read("machine", { path: "farm.cow", withCrash: true });
+  await expect(machineAt(root, "farm.cow").send({ type: "milk" })).rejects.toThrow("bucket kicked");
+  await expect.poll(read).toMatchObject({ status: "active" });
+  await machineAt(root, "farm.cow").send({ type: "sell" });
+  await expect.poll(read).toMatchObject({ status: "finished" });
+  expect(machineLines("cow", await read()).join("\n")).toMatch(/^cow has finished.*bucket kicked/s);
+  await stage.open("machine/farm.cow?show=crash");
+  await stage.sees(/crashed on milk.*bucket kicked.*and has finished/s);
+  await stage.look("crash-before-finish");
+});
+
 test("a machine that was stopped on its way is neither finished nor unreachable", async () => {
   const { root } = await showFarm(stage, { children: herd(2) });
   await root.terminateChild("cow-0");

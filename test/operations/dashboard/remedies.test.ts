@@ -91,14 +91,14 @@ test("a run that can never succeed is deleted, and so is one whose undo is uncer
   await expectNoProblem();
 });
 
-test("a task, a run and an actor that are deleted on their pages show as gone", async () => {
+test("a task, a run and an actor that are deleted while their pages are open show as gone", async () => {
   await app.tasks.create({ id: "fax-1", type: "fax", ...ONCE });
   await expect.poll(async () => (await app.tasks.explain("fax-1")).state).toBe("dead");
   const run = await app.workflows.start([{ id: "fail", ...ONCE }]);
   await expect.poll(async () => (await app.workflows.get(run)).status).toBe("failed");
   await app.actors.of("plain").create("p");
   await show();
-  for (const page of ["task/fax-1", `run/${run}`, "actor/p?kind=plain"]) {
+  for (const page of ["task/fax-1", `run/${run}`]) {
     await stage.open(page);
     await begin("Delete");
     await stage.confirm();
@@ -106,6 +106,10 @@ test("a task, a run and an actor that are deleted on their pages show as gone", 
     expect(await stage.page.locator("main").innerText()).not.toMatch(/Stale|Dead|Retry|Delete/);
     await stage.look(`gone-${page.split("/")[0]}`);
   }
+  await stage.open("actor/p?kind=plain");
+  await stage.sees(/Revision/i);
+  await app.actors.of("plain").delete("p");
+  await stage.sees(/^(?!.*(Stale|Revision)).*(no such|there is no|not exist)/is);
 });
 
 test("a parent shows its child's wait, and the child rejects a signal that breaks its schema", async () => {

@@ -104,7 +104,8 @@ export function useReading<Name extends ReadingName>(
   useEffect(() => {
     const left = new AbortController();
     const tell = (news: Live<unknown>): void => {
-      if (!left.signal.aborted) setLive((old) => ({ ...(old.key === key && !news.failure?.isGone && old), ...news, key }));
+      if (!left.signal.aborted)
+        setLive((old) => ({ ...(old.key === key && !news.failure?.isGone && old), ...news, key }));
     };
     if (isVisible.value) void repeat(() => readOnce(query, tell, left.signal), pauseMs, left.signal);
     return () => left.abort();

@@ -30,6 +30,12 @@ export function withCrashes(
   return withEvidence(core, detail, { ...evidence, report: kept.report }, question);
 }
 
+/** Keeps the earlier crash of the node's machine readable after the node has ended. */
+export function keepCrashAfterFinish({ options, path }: NodeCore, machineId: string): void {
+  const kept = keptEvidence(options.transport, path);
+  if (kept !== undefined) kept.precedesFinish = isEvidenceOf(decodeEvidence(kept), machineId, options.revealPayloads);
+}
+
 /** Returns the answer to a call that cannot reach the descendant at `target`, or null if the call is to fail. */
 export function answerForCrashed(
   core: NodeCore,
@@ -40,13 +46,14 @@ export function answerForCrashed(
   const kept = content.name === MACHINE_DETAIL.command ? evidenceOfAbsent(core, `${core.path}.${target}`) : undefined;
   const question = kept && decodeOrNull(content.input);
   if (kept === undefined || propertyOf(question, "withCrash") !== true) return null;
+  if (!kept.explainsAbsence && propertyOf(question, "isAfterFinish") !== true) return null;
   const detail = detailOfCrashed(core, kept, question as DetailQuestion, absence);
   return encodePayload(detail, "result").length <= core.maxBodyBytes() ? detail : null;
 }
 
 function evidenceOfAbsent(core: NodeCore, descendant: string): KeptEvidence | undefined {
   const kept = keptEvidence(core.options.transport, descendant);
-  if (kept?.explainsAbsence !== true) return undefined;
+  if (kept?.explainsAbsence !== true && kept?.precedesFinish !== true) return undefined;
   for (let path: string | null = descendant; path !== null && path !== core.path; path = parentPath(path)) {
     if (nodesAt(core, path).some(({ options }) => options.authorize !== null)) return undefined; // EVS4
   }
