@@ -28,6 +28,7 @@ test("a slow restart was recorded as done, and then as failed", async () => {
   expect((await incidents("shop.a.x")).filter(({ by }) => by === "ada").map(({ text }) => text)).toEqual([
     "restart shop.a.x: its supervisor restarts it",
     expect.stringMatching(/^node.restart shop.a.x may have taken effect: /),
+    "restarts: asked for by ada",
   ]);
 });
 
