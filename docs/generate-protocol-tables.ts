@@ -10,7 +10,7 @@ import { Packr } from "msgpackr";
 import { encodeFrame } from "../src/tree/protocol/codec.js";
 import { type Field, type FieldType, LAYOUTS, UNSEQUENCED } from "../src/tree/protocol/layouts.js";
 import { type Frame, type Message, Type } from "../src/tree/protocol/messages.js";
-import { decodePayload } from "../src/tree/protocol/payload.js";
+import { decodePayload } from "../src/tree/protocol/payloads/payload.js";
 import { toFrame } from "../test/tree/protocol/examples-document.js";
 import { writeOrCheck } from "./generated-page.js";
 

@@ -1,10 +1,10 @@
 /** The public `createNode`: a node of the tree that, as a root, also serves the directories of actors. */
 import { attachDirectories } from "./actors/directory/attach-directories.js";
-import { createNode as createTreeNode } from "./tree/node/create-node.js";
-import type { MachineNodeOptions } from "./tree/node/machine/options.js";
-import type { Node, NodeExtension } from "./tree/node/node.js";
+import { createNode as createTreeNode } from "./nodes/create-node.js";
+import type { MachineNodeOptions } from "./node-api/machine-options.js";
+import type { Node, NodeExtension } from "./node-api/node.js";
 import type { NodeOptions } from "./tree/node/options/options.js";
-import { actorCode } from "./tree/node/events/actor-routes.js";
+import { actorCode } from "./events/actor-routes.js";
 
 /**
  * Creates a node of the tree. The node does nothing until you call its `start`.

@@ -2,7 +2,7 @@
 import { deliverChunks } from "./actors/cluster/actors.js";
 import { provideChunkDelivery } from "./tasks/worker/chunk-sender.js";
 import { type Tasks, type TasksClientOptions, tasks as tasksOf } from "./tasks/tasks.js";
-import type { Endpoint } from "./tree/node/node.js";
+import type { Endpoint } from "./node-api/node.js";
 
 /**
  * Returns the task queue of the tree that a node or client belongs to. The root hosts it: see `hosting`.

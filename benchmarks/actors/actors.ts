@@ -1,7 +1,7 @@
 /** Durable actors beside code written by hand and beside Restate; with large contexts, many sleeping actors or a backlog; and during a rolling deploy. */
 import { scratchFolder } from "../../test/log/raft/folders.js";
-import { startNatsServer } from "../../test/support/nats-server.js";
-import { findPostgres, startPostgres } from "../../test/support/postgres.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";

@@ -3,8 +3,8 @@
  * clients are processes of their own.
  */
 import { existsSync } from "node:fs";
-import { startEtcd } from "../../test/support/etcd.js";
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startEtcd } from "../../test/support/servers/etcd.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
 import { type Program, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";

@@ -1,5 +1,5 @@
 /** Applications of `startApp`: their throughput beside other products, their pauses, and what they cost when idle. */
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { compiledFolder } from "../harness/child-process.js";
 import { measureCommit, measureHeap } from "./backlog.js";

@@ -1,5 +1,5 @@
 /** What checkpoints cost beside DBOS's `runStep`. */
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import type { Measure, Reading, Subject } from "../harness/bench.js";
 import { median } from "../harness/rows.js";
 import { installPeers } from "../peers/moleculer.js";

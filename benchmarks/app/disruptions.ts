@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { sharedNowMs } from "../../test/chaos/records.js";
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import { within } from "../../test/support/within.js";
 import type { Reading } from "../harness/bench.js";
 import { Fleet, type SetUp, type Stage } from "./fleet.js";

@@ -1,5 +1,5 @@
 /** The replicas of one measurement, as an application of their own on the benchmark's servers. */
-import type { Postgres } from "../../test/support/postgres.js";
+import type { Postgres } from "../../test/support/servers/postgres.js";
 import type { BenchOptions } from "../harness/bench.js";
 import { forkRemote, type Remote } from "./remote.js";
 import { openReplica, type Replica } from "./replica.js";

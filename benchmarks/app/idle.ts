@@ -1,6 +1,6 @@
 /** What an idle replica costs. Each replica has a role of its own, by which the database counts its statements. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import type { Reading } from "../harness/bench.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { serverCpuMicros, withOwnServer } from "./server.js";

@@ -1,7 +1,7 @@
 /** How soon the other replicas take over all that a failed replica had. The failed replica is not replaced. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { sharedNowMs } from "../../test/chaos/records.js";
-import { startPgBouncer } from "../../test/support/pgbouncer.js";
+import { startPgBouncer } from "../../test/support/servers/pgbouncer.js";
 import type { Reading } from "../harness/bench.js";
 import {
   failedCalls,

@@ -1,7 +1,7 @@
 /** A relay in front of a server. It counts the traffic, and can make the server distant. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type NetConnectOpts, type Socket } from "node:net";
-import type { Postgres } from "../../test/support/postgres.js";
+import type { Postgres } from "../../test/support/servers/postgres.js";
 
 /** The types of the messages that run a statement in PostgreSQL's protocol: Query and Execute. */
 const STATEMENTS = "QE";

@@ -1,5 +1,5 @@
 /** Calls the methods of an object in another process. Every call has a time limit, so that no part hangs the others. */
-import { unshareArguments } from "../../test/support/containers.js";
+import { unshareArguments } from "../../test/support/servers/containers.js";
 import { within } from "../../test/support/within.js";
 import { answerParent, forkProgram, type Program, reportToParent } from "../harness/child-process.js";
 

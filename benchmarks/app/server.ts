@@ -1,8 +1,8 @@
 /** The benchmark's PostgreSQL servers, and the CPU time that they use. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { findPostgres, type Postgres, startPostgres } from "../../test/support/postgres.js";
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import { findPostgres, type Postgres, startPostgres } from "../../test/support/servers/postgres.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import type { Stage } from "./fleet.js";
 
 /** Linux reports the CPU time of ended processes in hundredths of a second. */

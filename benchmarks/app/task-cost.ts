@@ -1,6 +1,6 @@
 /** What a task costs two processes and PostgreSQL in CPU time, statements and bytes, at loads that applications have. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import type { Measure, Reading, Subject } from "../harness/bench.js";
 import { guarded } from "./failures.js";
 import { Fleet, type Stage } from "./fleet.js";

@@ -1,6 +1,6 @@
 /** The CPU time that Node and PostgreSQL spend to enqueue and run a task. */
-import type { Postgres } from "../../test/support/postgres.js";
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import type { Postgres } from "../../test/support/servers/postgres.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import { forkRemote, type Remote } from "../app/remote.js";
 import { serverCpuMicros } from "../app/server.js";
 import type { Measure, Reading } from "../harness/bench.js";

@@ -1,5 +1,5 @@
 /** What a million ended tasks change for a replica: its heap, its start and `stats()`. */
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import type { Measure, Reading } from "../harness/bench.js";
 import type { Stage } from "./stage.js";
 

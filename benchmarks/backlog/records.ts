@@ -1,5 +1,5 @@
 /** What usual queries cost among a million kept tasks, and how much WAL a task writes. */
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import type { Measure, Reading } from "../harness/bench.js";
 import { FEW_KEPT, keep, MANY_KEPT } from "./kept.js";
 import type { Replica } from "./replica.js";

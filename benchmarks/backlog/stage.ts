@@ -1,7 +1,7 @@
 /** What the parts of the benchmark share: the server, the sizes, and the backlogs that have been filled. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Postgres } from "../../test/support/postgres.js";
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import type { Postgres } from "../../test/support/servers/postgres.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import { forkRemote, PATIENCE_MS, type Remote } from "../app/remote.js";
 import type { BenchOptions } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";

@@ -1,7 +1,7 @@
 /** The server of one build. Each build has its own, so that the server's CPU time can be counted for it. */
-import { startNatsServer } from "../../test/support/nats-server.js";
-import { findPostgres, startPostgres } from "../../test/support/postgres.js";
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import { serverCpuMicros } from "../app/server.js";
 import { together } from "../harness/child-process.js";
 import { cpuMicrosOf } from "../harness/cpu-time.js";

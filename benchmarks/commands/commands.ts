@@ -8,7 +8,7 @@
  * the peer, over the same server. Each has a process that calls and one that answers to itself, as a user would have it: what
  * V8 makes of the code that several share depends on all of them.
  */
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { BASELINE, CANDIDATE, CONTESTANTS, FLOOR, PEER } from "./commands-contestants.js";

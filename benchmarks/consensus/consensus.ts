@@ -1,7 +1,7 @@
 /** Raft beside etcd and JetStream: three processes each, on the same disk. */
 import { scratchFolder } from "../../test/log/raft/folders.js";
-import { startEtcd } from "../../test/support/etcd.js";
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startEtcd } from "../../test/support/servers/etcd.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram } from "../harness/child-process.js";
 import { beating, failovers, type Ground, idling, restarts, startThree } from "./members.js";

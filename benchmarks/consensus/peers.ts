@@ -1,8 +1,8 @@
 /** How long etcd and JetStream, each with three servers and its defaults, take no write after their leader was killed. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { type Etcd, startEtcd } from "../../test/support/etcd.js";
-import { startNatsCluster } from "../../test/support/nats-cluster.js";
+import { type Etcd, startEtcd } from "../../test/support/servers/etcd.js";
+import { startNatsCluster } from "../../test/support/servers/nats-cluster.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 import type { Reading } from "../harness/bench.js";
 import { closing } from "../harness/child-process.js";

@@ -10,7 +10,7 @@ import { countMistakes, keyOf } from "./detection-trace.js";
 const CHILDREN = 4;
 const RUN_MS = 60_000;
 
-/** The defaults of `heartbeat.maxMs` and `failureDetector`; test/tree/node/detection.test.ts holds them to this. */
+/** The defaults of `heartbeat.maxMs` and `failureDetector`; test/tree/node/heartbeats/detection.test.ts holds them to this. */
 export const FORGIVEN_MS = forgivenStallMs(2_000, { pauseMs: 1_000, deadMs: 10_000 });
 
 export async function prove(firstSeed: number, runs: number): Promise<readonly Reading[]> {

@@ -5,7 +5,7 @@
  *
  * Last, in real time, how long recovery takes for each kind of child.
  */
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Subject } from "../harness/bench.js";
 import { type Conditions, OURS } from "./detection-arena.js";
 import { FIXED, MOLECULER, PEKKO } from "./detection-peers.js";

@@ -1,5 +1,5 @@
 /** A database that is far away, where round trips decide, and an application with many replicas. */
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import { startServer } from "../app/server.js";
 import type { Bench, BenchOptions, Goal, Length, Measure, Reading } from "../harness/bench.js";
 import { IDLE_GROWTH, measureIdle } from "./idle.js";

@@ -1,6 +1,6 @@
 /** The servers that the parts share, and how a time becomes a count of round trips. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Postgres } from "../../test/support/postgres.js";
+import type { Postgres } from "../../test/support/servers/postgres.js";
 import type { Reading } from "../harness/bench.js";
 import { median } from "../harness/rows.js";
 

@@ -13,7 +13,7 @@ import type { Outlet } from "../../src/tree/node/core/core.js";
 import { decodeBroadcast, FrameLetter } from "../../src/tree/session/frame-letter.js";
 import { Registry } from "../../src/tree/calls/registry.js";
 import type { CommandRun, CompleteCommand, Frame, Message } from "../../src/tree/protocol/messages.js";
-import { decodePayload, encodePayload } from "../../src/tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../src/tree/protocol/payloads/payload.js";
 import { frameFrom, frameOf, listen, newCommand, outletTo, publish } from "./fanout-floor.js";
 
 /** Of the broadcasts. */

@@ -8,7 +8,7 @@ import type { Outlet } from "../../src/tree/node/core/core.js";
 import { type Carried, decodeCarried, FrameLetter } from "../../src/tree/session/frame-letter.js";
 import { type Decoded, encodeFrame } from "../../src/tree/protocol/codec.js";
 import type { CommandRun, CompleteCommand, Frame } from "../../src/tree/protocol/messages.js";
-import { decodePayload, encodePayload } from "../../src/tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../src/tree/protocol/payloads/payload.js";
 
 const ID = "k3j9x02mf8qa0001";
 const HEADER = { version: 1, session: "q3JkT0aZ", ack: 1, broadcastAck: 0, credit: 1_024 };

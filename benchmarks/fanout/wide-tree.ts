@@ -2,7 +2,7 @@
  * One parent with many children, in processes of its own, for the benchmarks `fanout` and `heartbeats`. Over NATS it has its
  * own server, and the children live in two further processes with one connection each. In memory all nodes share a process.
  */
-import { type NatsServer, startNatsServer } from "../../test/support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../../test/support/servers/nats-server.js";
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { cpuMicrosOf } from "../harness/cpu-time.js";
 import { countMessages } from "../harness/nats-traffic.js";

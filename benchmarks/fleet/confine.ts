@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { createNode, type Grant, memoryLog, type Node, type NodeOptions } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { hosting, stores, tasks } from "fractal-tree/services";
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { heapBytes } from "../harness/heap.js";
 import { SimulatedFleet } from "./simulated-fleet.js";

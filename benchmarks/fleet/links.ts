@@ -3,7 +3,7 @@ import { createNode, memoryLog, memoryTransport, type Node } from "fractal-tree"
 import { linkTasks, startApp } from "fractal-tree/app";
 import { connectNats } from "fractal-tree/nats";
 import { hosting, type Tasks, tasks } from "fractal-tree/services";
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { closing, forkProgram, type Program } from "../harness/child-process.js";
 import { SimulatedFleet, SLOW_HEARTBEAT, type Timing } from "./simulated-fleet.js";

@@ -1,8 +1,8 @@
 /** Actors in the browser: the cost of a streamed answer, of many readers, of a second replica and of idle connections. */
 import { Client } from "pg";
-import { startNatsServer } from "../../test/support/nats-server.js";
-import { findPostgres, startPostgres } from "../../test/support/postgres.js";
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import { forkRemote, type Remote } from "../app/remote.js";
 import type { Bench, BenchOptions, Goal, Measure } from "../harness/bench.js";
 import { type Bare, openBare } from "./bare.js";

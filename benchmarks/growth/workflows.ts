@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type App, operation, payload, stepType, workflow } from "fractal-tree/app";
-import { findPostgres, startPostgres } from "../../test/support/postgres.js";
+import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
 import { serverCpuMicros } from "../app/server.js";
 import { together } from "../harness/child-process.js";
 import { startReplica } from "./systems.js";

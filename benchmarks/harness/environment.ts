@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { cpus, loadavg, release, totalmem, type } from "node:os";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { findNatsServer } from "../../test/support/find-nats-server.js";
+import { findNatsServer } from "../../test/support/servers/find-nats-server.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 

@@ -1,5 +1,5 @@
 /** Reads a NATS server's own counters. */
-import type { NatsServer } from "../../test/support/nats-server.js";
+import type { NatsServer } from "../../test/support/servers/nats-server.js";
 
 /** Returns how many messages were published to the server since its start. A broadcast counts once. */
 export async function countMessages({ monitoringUrl }: NatsServer): Promise<number> {

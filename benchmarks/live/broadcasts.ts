@@ -1,6 +1,6 @@
 /** Broadcasts to real sockets, against socket.io: their CPU time, their rate, and their delay while a server is killed. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import { within } from "../../test/support/within.js";
 import { PATIENCE_MS } from "../app/remote.js";
 import { serverCpuMicros, startServer } from "../app/server.js";

@@ -1,6 +1,6 @@
 /** Two idle applications side by side, one of them with live actors. PostgreSQL counts their statements by role. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Postgres } from "../../test/support/postgres.js";
+import type { Postgres } from "../../test/support/servers/postgres.js";
 import type { Measure, Reading } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
 import type { Replica } from "./replica.js";

@@ -1,6 +1,6 @@
 /** Counts the statements of one application, which connects to PostgreSQL with a role of its own. */
-import type { Postgres } from "../../test/support/postgres.js";
-import { queryOnce } from "../../test/support/postgres-replica.js";
+import type { Postgres } from "../../test/support/servers/postgres.js";
+import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 
 export interface CountedRole {
   readonly connectionString: string;

@@ -6,7 +6,7 @@
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { createNode, type Node } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { closing, forkProgram, together } from "../harness/child-process.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";

@@ -1,6 +1,6 @@
 /** How much a service still answers when callers ask more than it can do, and how soon it recovers. */
-import { startNatsServer } from "../../test/support/nats-server.js";
-import { findPostgres, startPostgres } from "../../test/support/postgres.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
 import type { Bench, Goal, Reading } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";

@@ -1,4 +1,4 @@
-/** etcd as a peer, over gRPC by the client `etcd3`; test/support/etcd.ts starts its servers. */
+/** etcd as a peer, over gRPC by the client `etcd3`; test/support/servers/etcd.ts starts its servers. */
 import { requirePeer } from "./moleculer.js";
 
 /** What is used of its types, which are not there until it is installed. */

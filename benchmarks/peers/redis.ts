@@ -1,8 +1,8 @@
 /** A Redis server for the peers that need one. */
-import { foundOrUnpacked } from "../../test/support/debian-package.js";
-import { signalChild, spawnServer } from "../../test/support/nats-server.js";
+import { foundOrUnpacked } from "../../test/support/servers/debian-package.js";
+import { signalChild, spawnServer } from "../../test/support/servers/nats-server.js";
 import { freePort } from "../../test/support/ports.js";
-import { REDIS } from "../../test/support/redis-package.js";
+import { REDIS } from "../../test/support/servers/redis-package.js";
 
 export interface Redis extends AsyncDisposable {
   readonly port: string;

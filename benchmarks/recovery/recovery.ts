@@ -7,7 +7,7 @@
 import { createNode, memoryTransport, type Node, type Transport } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
 import { closing, forkProgram } from "../harness/child-process.js";
 import { severable } from "../harness/severable.js";

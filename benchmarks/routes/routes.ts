@@ -3,7 +3,7 @@
  * The root, each member and each gateway is a process of its own.
  */
 import { readFile } from "node:fs/promises";
-import { type NatsServer, startNatsServer } from "../../test/support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import type { Load } from "../commands/commands-load.js";

@@ -1,6 +1,6 @@
 /** One variant of the service while it runs: its own NATS server, a root and the workers. */
 import { join } from "node:path";
-import { type NatsServer, startNatsServer } from "../../test/support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../../test/support/servers/nats-server.js";
 import { type Remote, remoteOf } from "../app/remote.js";
 import { forkProgram, together } from "../harness/child-process.js";
 import { cpuMicrosOf } from "../harness/cpu-time.js";

@@ -8,7 +8,7 @@
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import { forkRemote } from "../app/remote.js";
 import type { Bench, BenchOptions, Goal, Length, Measure, Reading } from "../harness/bench.js";
 import { closing } from "../harness/child-process.js";

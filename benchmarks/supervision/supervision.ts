@@ -2,7 +2,7 @@
  * What a supervised child costs, beside Erlang/OTP and XState's `spawn`. Each system and size has a process of its own. Only
  * the part `mass` opens a socket.
  */
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram } from "../harness/child-process.js";
 import type { MassInput } from "./mass-process.js";

@@ -1,5 +1,5 @@
 /** The board on a JetStream log, in a process of its own: beside `request()`, BullMQ on Redis, and compare-and-set on JetStream KV. */
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";

@@ -1,5 +1,5 @@
 /** Workflows on PostgreSQL and on the store in memory, beside pg-boss's flows and DBOS on the same server; each in a process of its own. */
-import { findPostgres, startPostgres } from "../../test/support/postgres.js";
+import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
 import { forkProgram, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, type Log, memoryLog, memoryTransport, type Node, type Transport } from "fractal-tree";
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { type GroupOptions, hosting, workstreams as service } from "fractal-tree/services";
-import { startNatsServer } from "../../test/support/nats-server.js";
+import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, Reading } from "../harness/bench.js";
 
 const OVERHEAD = "16 streams of 1 s, overhead";

@@ -6,7 +6,7 @@
  */
 import { leaseOf } from "../leases/lease-tables.js";
 import type { Board } from "../tasks/board.js";
-import { readTask } from "../tasks/find-task.js";
+import { readTask } from "../tasks/reading/find-task.js";
 import type { RequestOf } from "../tasks/requests.js";
 import type { Access } from "./access.js";
 import { isInside } from "./grant.js";

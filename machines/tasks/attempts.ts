@@ -6,11 +6,11 @@ import { closeClaim, endTask, failAttempt, releaseClaim, revoke, snoozeAttempt }
 import { resetInterruptions } from "./interruptions.js";
 import { isStoppingClaim } from "./links/stopping.js";
 import { relayProgress } from "./links/tables.js";
-import { beginWindow } from "./rate-limits.js";
+import { beginWindow } from "./limits/rate-limits.js";
 import { refuseClaimant, refuseFull, refuseValue, staleToken, unknownTask, unknownWorker } from "./refusals.js";
 import type { ClaimName, RequestOf, TaskAnswer, TaskOutcome } from "./requests.js";
 import { type Claim, type Task, toLoadRow } from "./rows.js";
-import { NOTED } from "./short-forms.js";
+import { NOTED } from "./reading/short-forms.js";
 import { hasWaitedTooLong } from "./waits.js";
 import { takeWake } from "./wakes.js";
 

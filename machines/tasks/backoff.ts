@@ -1,6 +1,6 @@
 /** Whether a failed task is retried, and after how long. */
 import { exponentialDelayMs } from "../state/exponential-delay.js";
-import type { TaskError } from "./descriptions.js";
+import type { TaskError } from "./reading/descriptions.js";
 import type { Stand, Task } from "./rows.js";
 
 const DELAY_MAX_MS = 3_600_000;

@@ -12,8 +12,8 @@ import { outboxRows, untaken } from "./backlog/outbox.js";
 import type { Board } from "./board.js";
 import { countSkipped, countTargets, redriveIds, targets } from "./bulk.js";
 import { cancelTask } from "./creation.js";
-import { matches } from "./filters.js";
-import { findTask } from "./find-task.js";
+import { matches } from "./reading/filters.js";
+import { findTask } from "./reading/find-task.js";
 import type { RequestOf, TaskAnswer, TaskFilter, TaskOutcome } from "./requests.js";
 
 type Select = RequestOf<"bulk.select">;

@@ -3,7 +3,7 @@ import type { Board } from "./board.js";
 import { holdOf } from "./holds.js";
 import { stillAwaited, unfinished } from "./refusals.js";
 import type { RequestOf, TaskOutcome } from "./requests.js";
-import { forgetTask } from "./retention.js";
+import { forgetTask } from "./limits/retention.js";
 import { freeId } from "./spent-ids.js";
 
 export function deleteTask(board: Board, { task: id, reason, by }: RequestOf<"task.delete">): TaskOutcome {

@@ -1,14 +1,14 @@
 /** Creates the tasks that reach the root some time after their creator's call. Their `waitMs` has been running since. */
 import { spokenDuration } from "../state/spoken-duration.js";
-import { isKeyed } from "./admission.js";
+import { isKeyed } from "./limits/admission.js";
 import { rowByKey } from "./backlog/outbox.js";
 import type { Board } from "./board.js";
 import { addTask, createTask, idOfKey, type Origin } from "./creation.js";
 import { endEarly } from "./ends.js";
-import { findTask } from "./find-task.js";
+import { findTask } from "./reading/find-task.js";
 import type { TaskOutcome, TaskWish } from "./requests.js";
 import { termsOf, toTask } from "./rows.js";
-import { CREATED } from "./short-forms.js";
+import { CREATED } from "./reading/short-forms.js";
 import { findSpent } from "./spent-ids.js";
 
 export function dueMsAfter(wish: TaskWish, createdMs: number): number {

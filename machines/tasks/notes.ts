@@ -3,7 +3,7 @@
  *
  * Fast because: a task makes three entries, and a list for each had to be encoded, kept and collected by itself.
  */
-import type { TrailEntry } from "./descriptions.js";
+import type { TrailEntry } from "./reading/descriptions.js";
 
 /** Logs have these letters: none may get another meaning. */
 const LETTERS = {

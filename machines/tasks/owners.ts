@@ -5,7 +5,7 @@
  */
 import { ADVICE } from "../state/remedies.js";
 import type { Board } from "./board.js";
-import type { TaskSummary } from "./descriptions.js";
+import type { TaskSummary } from "./reading/descriptions.js";
 import { holdOf } from "./holds.js";
 import type { TaskRefusal } from "./refusals.js";
 import { roundOfRow, type TaskRow } from "./rows.js";

@@ -3,13 +3,13 @@
  *
  * `paused` has the types. Their tasks wait in their queues, except those with a limit: these are in `parked <type>`.
  */
-import { isKeyed, park, passLimits, releaseLimits } from "./admission.js";
+import { isKeyed, park, passLimits, releaseLimits } from "./limits/admission.js";
 import { allLanes } from "./backlog/lanes.js";
 import { endStalls } from "./backlog/stored-order.js";
 import type { Board, Worker } from "./board.js";
 import { fill } from "./claims.js";
 import type { Demand } from "./crew.js";
-import type { PausedType } from "./descriptions.js";
+import type { PausedType } from "./reading/descriptions.js";
 import type { RequestOf, TaskAnswer } from "./requests.js";
 import { limitsOf, type Task } from "./rows.js";
 

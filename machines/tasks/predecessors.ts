@@ -3,7 +3,7 @@ import { isBefore } from "../state/sorted-set.js";
 import { CLOCK_TOLERANCE_MS } from "../state/wall-clock.js";
 import { findEarlierRows, type Stall } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
-import { type Gate, gateOf, isWaitingAt, isWaitingBefore } from "./limit-lines.js";
+import { type Gate, gateOf, isWaitingAt, isWaitingBefore } from "./limits/limit-lines.js";
 import type { TaskLimit } from "./requests.js";
 import { membersOf, type Position, positionOf, sequenceOf, sequenceTable, serialLimitOf } from "./sequences.js";
 

@@ -8,11 +8,11 @@
  */
 import type { Board, Worker } from "./board.js";
 import { type Demand, isAble, isAvoided } from "./crew.js";
-import { exactLabel, exactNeed } from "./fitting.js";
+import { exactLabel, exactNeed } from "./limits/fitting.js";
 import type { TaskLimit } from "./requests.js";
 import { NO_NEEDS, type Stand, type Task } from "./rows.js";
-import { hasFairLines, joinTurns, leaveTurns, nextTurn, type Turn } from "./turns.js";
-import { type Candidate, candidateOf, markOvertaken, mostUrgent } from "./urgency.js";
+import { hasFairLines, joinTurns, leaveTurns, nextTurn, type Turn } from "./limits/turns.js";
+import { type Candidate, candidateOf, markOvertaken, mostUrgent } from "./limits/urgency.js";
 
 interface Queue extends Demand {
   readonly priority: number;

@@ -1,9 +1,9 @@
 /** Why the board refuses a request, and what to do instead. */
 import type { Refusal } from "../state/log-machine.js";
 import { type Board, weigh, type Worker } from "./board.js";
-import { describeNeed, missingLabel } from "./fitting.js";
+import { describeNeed, missingLabel } from "./limits/fitting.js";
 import { TASK_NAME_LENGTH_MAX, type WorkerWish } from "./requests.js";
-import { hasRoomFor } from "./reserve.js";
+import { hasRoomFor } from "./limits/reserve.js";
 import type { Task } from "./rows.js";
 
 export type TaskRefusalCode =

@@ -5,7 +5,7 @@
  * has written to may have stale rows, so the reader checks each one.
  */
 import type { Board } from "./board.js";
-import type { RetryingTasks } from "./descriptions.js";
+import type { RetryingTasks } from "./reading/descriptions.js";
 import type { Stand, Task } from "./rows.js";
 
 interface RetryingRow {

@@ -1,7 +1,7 @@
 /** Counts tasks by their type, wherever they are: in memory, in the backlog, or among the records of ended tasks. */
 import { matchingLanes } from "./backlog/lanes.js";
 import type { Board } from "./board.js";
-import { matching } from "./filters.js";
+import { matching } from "./reading/filters.js";
 import type { TaskState } from "./task.js";
 
 export interface TypeCount {

@@ -4,13 +4,13 @@ import type { Board, Worker } from "./board.js";
 import { fill, refill } from "./claims.js";
 import { joinKind, leaveKind, setLoad } from "./crew.js";
 import { interruptClaim } from "./ends.js";
-import type { Capabilities } from "./fitting.js";
+import type { Capabilities } from "./limits/fitting.js";
 import { awaitResume, isReplaced, markAlive, markRestarted, recordInterruption } from "./interruptions.js";
 import { closeOwnLinks } from "./links/outages.js";
 import { avoidedFor } from "./queues.js";
 import type { WorkerWish } from "./requests.js";
 import { forgetWatcher } from "./holds.js";
-import { forgetReader } from "./trail.js";
+import { forgetReader } from "./reading/trail.js";
 
 /** It replaces one of the same path and id, which keeps what it runs: its process may be finishing that during a deploy (TK4). */
 export function register(board: Board, wish: WorkerWish): void {

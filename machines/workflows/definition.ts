@@ -1,5 +1,5 @@
 /** A workflow as users declare it: JSON, so that each run keeps the very definition by which it began. */
-import type { Needs } from "../tasks/fitting.js";
+import type { Needs } from "../tasks/limits/fitting.js";
 import type { Reference } from "./references.js";
 import type { RetryPolicy } from "./retry.js";
 import type { TriggerRule } from "./trigger-rules.js";

@@ -6,7 +6,7 @@
  */
 import type { HandlerFailure } from "../state/handler-outcome.js";
 import type { Refusal } from "../state/log-machine.js";
-import type { Needs } from "../tasks/fitting.js";
+import type { Needs } from "../tasks/limits/fitting.js";
 import type { FileConflict } from "./file-changes.js";
 import type { WorkstreamState } from "./workstream.js";
 

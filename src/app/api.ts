@@ -1,6 +1,6 @@
 import type { Actors } from "../actors/cluster/api.js";
 import type { LiveActors } from "../actors/live/api.js";
-import type { Node, StopOptions } from "../tree/node/node.js";
+import type { Node, StopOptions } from "../node-api/node.js";
 import type { Health } from "../tree/node/obstacles.js";
 import type { Locks } from "../coordination/locks/locks.js";
 import type { Schedules } from "../schedules/schedules.js";

@@ -7,7 +7,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { whenAborted } from "../base/async/abort.js";
 import { WrongStateError } from "../base/errors.js";
 import { record } from "../base/option-checks.js";
-import { announceSignal } from "../tree/node/signals.js";
+import { announceSignal } from "../nodes/signals.js";
 import { assertToken } from "../tree/protocol/path.js";
 import type { App } from "./api.js";
 import { beforeExit } from "./before-exit.js";

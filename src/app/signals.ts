@@ -1,11 +1,11 @@
 import { InvalidOptionError } from "../base/errors.js";
-import type { Node } from "../tree/node/node.js";
+import type { Node } from "../node-api/node.js";
 import {
   BEFORE_TIMEOUT_MS,
   listenForSignals,
   stopOnSignals as stopNodeOnSignals,
   type StopOnSignalsOptions,
-} from "../tree/node/signals.js";
+} from "../nodes/signals.js";
 import { record } from "../base/option-checks.js";
 import type { App } from "./api.js";
 

@@ -10,7 +10,7 @@ import { Replica } from "./replica/replica.js";
 import type { AppStorage } from "./storage/app-storage.js";
 import { openStorage } from "./storage/storage.js";
 import { OVERDUE_SHARE } from "../base/start-observer.js";
-import { runtimeOf } from "../tree/node/runtime-of.js";
+import { runtimeOf } from "../node-api/runtime-of.js";
 
 /** A replica whose start has failed has no work to finish. */
 const ABANDON_MS = 2_000;

@@ -7,7 +7,7 @@
 import type { Change, Facts, Tables } from "../../machines/state/log-machine.js";
 import type { LogTables } from "../../machines/log/log-tables.js";
 import { InvalidOptionError, LogBusyError, PayloadTooLargeError } from "../base/errors.js";
-import { encodePayload } from "../tree/protocol/payload.js";
+import { encodePayload } from "../tree/protocol/payloads/payload.js";
 import type { Clock } from "../base/time/clock.js";
 import { toRuns } from "./change-runs.js";
 import { DECISION_OVERHEAD_BYTES, RECORD_OVERHEAD_BYTES } from "./record-codec.js";

@@ -6,7 +6,7 @@
  */
 import type { Change } from "../../machines/state/log-machine.js";
 import { LogTables } from "../../machines/log/log-tables.js";
-import { decodePayload } from "../tree/protocol/payload.js";
+import { decodePayload } from "../tree/protocol/payloads/payload.js";
 import { forEachChange, type Run } from "./change-runs.js";
 import type { Content, SnapshotPart } from "./record-codec.js";
 

@@ -6,7 +6,7 @@
  *     removes those before the last one, once the backend has that on its disks.
  */
 import type { Change } from "../../machines/state/log-machine.js";
-import { encodePayload } from "../tree/protocol/payload.js";
+import { encodePayload } from "../tree/protocol/payloads/payload.js";
 import { Writer } from "../tree/protocol/writer.js";
 import type { Run } from "./change-runs.js";
 import type { SnapshotPart } from "./record-codec.js";

@@ -1,7 +1,7 @@
 /** Tells operators that the root's wall clock has jumped, or is behind the times in its log. */
 import type { ClockReports } from "../log/machine-alarms.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
-import type { Node } from "../tree/node/node.js";
+import type { Node } from "../node-api/node.js";
 
 export function clockReports(node: Node): ClockReports {
   const { path } = node;

@@ -6,12 +6,12 @@
  */
 import { defaultLogOf } from "../tree/node/core/default-log.js";
 import { givenLevelOf } from "../base/logging/resolve-logger.js";
-import type { TasksHealth } from "../../machines/tasks/descriptions.js";
-import { isNearlyFull } from "../../machines/tasks/health.js";
+import type { TasksHealth } from "../../machines/tasks/reading/descriptions.js";
+import { isNearlyFull } from "../../machines/tasks/reading/health.js";
 import { codeOf, surface } from "../base/mishaps.js";
 import type { NodeCore } from "../tree/node/core/core.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
-import type { Node } from "../tree/node/node.js";
+import type { Node } from "../node-api/node.js";
 import type { Timer } from "../base/time/clock.js";
 import type { Outcome } from "../coordination/host/host-contract.js";
 import { LogLimiter } from "../coordination/host/log-limiter.js";

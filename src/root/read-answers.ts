@@ -4,7 +4,7 @@
  * An answer that exceeds a message is kept encoded while its client fetches the parts, so all parts show one moment.
  */
 import { bytesOfData } from "../../machines/state/plain-data.js";
-import { encodePayload } from "../tree/protocol/payload.js";
+import { encodePayload } from "../tree/protocol/payloads/payload.js";
 import type { Outcome, Read, ReadAnswer } from "../coordination/host/host-contract.js";
 
 interface Kept {

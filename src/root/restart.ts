@@ -7,7 +7,7 @@
  */
 import type { Lease } from "../../machines/leases/lease-tables.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
-import type { Node } from "../tree/node/node.js";
+import type { Node } from "../node-api/node.js";
 import { threadBoots } from "../tree/supervision/boots.js";
 
 /** `strong` if the system holds the lock for the process, and `weak` for a lock file. */

@@ -19,7 +19,7 @@ import type { CheckpointPlace, CheckpointRequest } from "../tasks/checkpoints/re
 import { type CheckpointOwner, checkpointOwner, type CheckpointStorage } from "../tasks/checkpoints/storage.js";
 import { StoreCheckpoints } from "../tasks/checkpoints/store-checkpoints.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
-import type { Node } from "../tree/node/node.js";
+import type { Node } from "../node-api/node.js";
 
 /** Workflows explain the tasks of their steps as they run, and a step has no checkpoints. */
 const STEP_TYPES = "step:";

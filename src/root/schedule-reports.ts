@@ -3,7 +3,7 @@ import { describeDrop } from "../../machines/schedules/health.js";
 import { type ScheduleReport, SCHEDULES, type TickRecord } from "../../machines/schedules/requests.js";
 import type { NodeCore } from "../tree/node/core/core.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
-import type { Node } from "../tree/node/node.js";
+import type { Node } from "../node-api/node.js";
 import type { Push } from "../coordination/host/host-contract.js";
 import { LogLimiter } from "../coordination/host/log-limiter.js";
 

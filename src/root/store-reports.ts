@@ -5,7 +5,7 @@ import { RateLimit } from "../base/time/rate-limit.js";
 import type { Push } from "../coordination/host/host-contract.js";
 import { STORE } from "../coordination/host/store-pushes.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
-import type { Node } from "../tree/node/node.js";
+import type { Node } from "../node-api/node.js";
 
 const WARNING_INTERVAL_MS = 3_600_000;
 

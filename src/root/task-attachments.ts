@@ -1,10 +1,10 @@
 /** Attaches tasks' inputs and results to notices and answers, by the rules of `attachments.ts`. */
 import { weigh } from "../../machines/tasks/board.js";
-import { omittedFrom } from "../../machines/tasks/omitted-values.js";
+import { omittedFrom } from "../../machines/tasks/reading/omitted-values.js";
 import type { Assignment, RequestOf, Short, TaskAnswer, TaskEnd } from "../../machines/tasks/requests.js";
-import { fullRequest } from "../../machines/tasks/short-forms.js";
+import { fullRequest } from "../../machines/tasks/reading/short-forms.js";
 import { isCreation } from "../tasks/client/created-inputs.js";
-import { decodePayload } from "../tree/protocol/payload.js";
+import { decodePayload } from "../tree/protocol/payloads/payload.js";
 import type { AttachmentBudget } from "./service-adapter.js";
 
 export class TaskAttachments {

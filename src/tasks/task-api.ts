@@ -7,7 +7,7 @@ import type {
   TaskSummary,
   TrailEntry,
   WorkerDescription,
-} from "../../machines/tasks/descriptions.js";
+} from "../../machines/tasks/reading/descriptions.js";
 import type { TaskState } from "../../machines/tasks/task.js";
 import type { Given } from "../tree/node/options/operation.js";
 import type { WaitOptions } from "../tree/node/wait.js";

@@ -3,7 +3,7 @@
  *
  * TT1. Each operation comes once, in order, also over a lost lease and with another host.
  */
-import type { TrailEntry } from "../../machines/tasks/descriptions.js";
+import type { TrailEntry } from "../../machines/tasks/reading/descriptions.js";
 import type { RequestOf, TaskNotice, TrailPage } from "../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../base/errors.js";
 import { codeOf } from "../base/mishaps.js";

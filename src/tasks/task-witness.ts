@@ -4,7 +4,7 @@
  * TN1. The board hears how far a sink has got only after the sink has taken it: after a crash entries come again, and none is left out.
  */
 import { exponentialDelayMs } from "../../machines/state/exponential-delay.js";
-import type { TrailEntry } from "../../machines/tasks/descriptions.js";
+import type { TrailEntry } from "../../machines/tasks/reading/descriptions.js";
 import { codeOf, surface } from "../base/mishaps.js";
 import { onAbort } from "../base/shared-listeners.js";
 import type { HostWaitOptions } from "../coordination/client/client.js";

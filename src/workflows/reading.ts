@@ -6,7 +6,7 @@ import { Run } from "../../machines/workflows/run.js";
 import { explain, type RunExplanation, type StepExplanation } from "../../machines/workflows/views.js";
 import { InvalidOptionError } from "../base/errors.js";
 import { propertyOf } from "../base/mishaps.js";
-import type { Endpoint } from "../tree/node/node.js";
+import type { Endpoint } from "../node-api/node.js";
 import { tasks } from "../tasks/tasks.js";
 import { withChildWaits } from "./child-waits.js";
 import { checkName } from "./definition/json.js";

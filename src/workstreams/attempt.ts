@@ -16,7 +16,7 @@ import { isSnooze } from "../tasks/worker/snooze.js";
 import { packResult } from "../tasks/client/task-values.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
 import { stores } from "../coordination/store/store.js";
-import { retryHintsOf } from "../tree/protocol/stored-error.js";
+import { retryHintsOf } from "../statechart/stored-error.js";
 import { reportFailure } from "./attempt-failure.js";
 import type { AttemptPort } from "./attempt-port.js";
 import { copyOf } from "./copy.js";

@@ -1,6 +1,6 @@
 /** Values of users that travel later than they are handed over. */
 import { UnsupportedPayloadError } from "../base/errors.js";
-import { decodePayload, encodePayload } from "../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../tree/protocol/payloads/payload.js";
 import { isBytes, isDate } from "../base/realms.js";
 
 /** Less than a payload may have: requests, records and answers each put levels of their own around a value. */

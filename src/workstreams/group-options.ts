@@ -1,6 +1,6 @@
 /** What users say of groups and streams, checked and made complete. */
 import { resolve } from "node:path";
-import type { Needs } from "../../machines/tasks/fitting.js";
+import type { Needs } from "../../machines/tasks/limits/fitting.js";
 import {
   type Amounts,
   CONVERGENCE_TYPES,

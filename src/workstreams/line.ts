@@ -1,7 +1,7 @@
 /** A node's line to the machine of the workstreams: typed requests, and notices for whoever listens. */
 import type { AnswerTo, FieldsOf, RequestType, WorkstreamNotice } from "../../machines/workstreams/requests.js";
 import { codeOf, propertyOf, surface } from "../base/mishaps.js";
-import type { Endpoint } from "../tree/node/node.js";
+import type { Endpoint } from "../node-api/node.js";
 import { answerOf } from "../coordination/client/answers.js";
 import { clientOf, type ServiceClient, waitOf } from "../coordination/client/client.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";

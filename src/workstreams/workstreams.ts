@@ -10,7 +10,7 @@ import {
 } from "../../machines/workstreams/requests.js";
 import { waitOptionsOf } from "../base/async/deadline.js";
 import { InvalidOptionError } from "../base/errors.js";
-import type { Endpoint } from "../tree/node/node.js";
+import type { Endpoint } from "../node-api/node.js";
 import { callable, known, record } from "../base/option-checks.js";
 import type { RunningTask } from "../tasks/worker/claimed-task.js";
 import { toCapabilities, type WorkOptions } from "../tasks/task-options.js";

@@ -11,7 +11,7 @@ import {
 import type { Stored } from "../../src/actors/statechart/stored-snapshot.js";
 import { actorKind, fromWorkflow, operation, stepType, workflow } from "../../src/app.js";
 import { testApp } from "../../src/testing/index.js";
-import type { Surround } from "../../src/tree/protocol/payload-encoder.js";
+import type { Surround } from "../../src/tree/protocol/payloads/payload-encoder.js";
 
 const snapshotOf = (context: unknown): Stored => ({ status: "active", value: "idle", context });
 const encode = (root: Stored): Uint8Array => encodeSnapshot(root, 1, () => undefined, Infinity);

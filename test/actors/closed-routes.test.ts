@@ -7,7 +7,7 @@ import { expose } from "../../src/gateway.js";
 import { createNode, machineAt, memoryTransport, sendToNode } from "../../src/index.js";
 import { waitsOf } from "../../src/operations/observe/words.js";
 import { testActor, testApp } from "../../src/testing/index.js";
-import { describeMachine, takesEvents } from "../../src/tree/statechart/describe.js";
+import { describeMachine, takesEvents } from "../../src/statechart/describe.js";
 import { XSTATE_HAS } from "../support/xstate-features.js";
 
 const OPTIONS = { name: "mall", logger: "silent" } as const;

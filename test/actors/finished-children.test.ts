@@ -12,8 +12,8 @@ import {
   sendTo,
   spawnChild,
 } from "xstate";
-import { REMOVAL_BATCH } from "../../src/tree/statechart/child-pruner.js";
-import { FINISHED_CHILDREN_KEPT as KEPT } from "../../src/tree/statechart/finished-children.js";
+import { REMOVAL_BATCH } from "../../src/statechart/guards/child-pruner.js";
+import { FINISHED_CHILDREN_KEPT as KEPT } from "../../src/statechart/guards/finished-children.js";
 import { census } from "../support/census.js";
 import { PATIENTLY } from "../support/patience.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";

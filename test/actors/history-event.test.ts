@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { encodeEvent } from "../../src/actors/shard/history/history-event.js";
-import { toStoredError } from "../../src/tree/protocol/stored-error.js";
+import { toStoredError } from "../../src/statechart/stored-error.js";
 
 it("keeps an invocation's error and its causes in the history, without any stack", () => {
   const parts = new AggregateError([new Error("part")], "parts", { cause: toStoredError(new Error("stored")) });

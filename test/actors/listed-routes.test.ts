@@ -7,7 +7,7 @@ import { actorKind, liveKind, sendToActor } from "../../src/app.js";
 import { expose } from "../../src/gateway.js";
 import { createNode, machineAt, memoryTransport } from "../../src/index.js";
 import { testActor, testApp } from "../../src/testing/index.js";
-import { describeMachine } from "../../src/tree/statechart/describe.js";
+import { describeMachine } from "../../src/statechart/describe.js";
 import { XSTATE_HAS } from "../support/xstate-features.js";
 
 const routeTo = (id: string) => ({ type: "xstate.route", to: `#${id}` });

@@ -14,7 +14,7 @@ import { type Here, replayCrash, testActor, testNode } from "../../src/testing/i
 import { actorKind } from "../../src/app.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
 import { crashOfChild } from "../testing/crashes/crashed.js";
-import { stage } from "../tree/machine-node/stage.js";
+import { stage } from "../machine-nodes/stage.js";
 import { KINDS, machineOf, runAs } from "./three-kinds.js";
 
 ignoreStalls();

@@ -20,10 +20,10 @@ import { connectActors } from "../../src/browser.js";
 import { actorGateway, expose } from "../../src/gateway.js";
 import { createNode, machineAt, memoryTransport, sendToNode } from "../../src/index.js";
 import { testActor, testApp, testNode } from "../../src/testing/index.js";
-import { sentEventsOf } from "../../src/tree/node/view/event-types.js";
+import { sentEventsOf } from "../../src/inspection/view/event-types.js";
 import { MACHINE_SEND } from "../../src/tree/protocol/machine-events.js";
-import { encodePayload } from "../../src/tree/protocol/payload.js";
-import { describeMachine, takesEvents } from "../../src/tree/statechart/describe.js";
+import { encodePayload } from "../../src/tree/protocol/payloads/payload.js";
+import { describeMachine, takesEvents } from "../../src/statechart/describe.js";
 import { eventually } from "../support/eventually.js";
 import { XSTATE_HAS } from "../support/xstate-features.js";
 

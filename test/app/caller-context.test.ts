@@ -7,9 +7,9 @@ import { workstreams } from "fractal-tree/services";
 import { item, serveSteps, workSteps } from "fractal-tree/workflows";
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { type AnyEventObject, assign, createMachine, fromPromise } from "xstate";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS, PATIENTLY } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const USERS = ["ada", "bob", "cy", "dee"];
 const user = new AsyncLocalStorage<unknown>();

@@ -6,7 +6,7 @@ import { type App, snooze, startApp, type TaskContext } from "../../src/app.js";
 import { tasks } from "../../src/services.js";
 import { runningTask, testApp, type TestAppOptions } from "../../src/testing/index.js";
 import { Cluster } from "../actors/cluster/kit.js";
-import { dataFolder } from "../compat/stored-formats.js";
+import { dataFolder } from "../compat/stored/stored-formats.js";
 import { eventually } from "../support/eventually.js";
 
 const DAY_MS = 86_400_000;

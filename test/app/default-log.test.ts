@@ -5,7 +5,7 @@ import { actorKind, type AppOptions, startApp } from "../../src/app.js";
 import { loggerFrom } from "../../src/base/logging/logger.js";
 import { resolveLogger } from "../../src/base/logging/resolve-logger.js";
 import { machineAt } from "../../src/index.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 afterEach(() => void vi.useRealTimers().restoreAllMocks());
 

@@ -10,9 +10,9 @@ import { actorKind, type App, type AppOptions, startApp, type TaskContext } from
 import { SkippingClock } from "../../src/testing/index.js";
 import type { Timer } from "../../src/base/time/clock.js";
 import { eventually } from "../support/eventually.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { recorder } from "./shop.js";
 
 const HOUR_MS = 3_600_000;

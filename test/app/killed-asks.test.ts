@@ -1,7 +1,7 @@
 /** Durable actors ask each other in a process that is killed twice. A folder is a Raft log with one member. */
 import { once } from "node:events";
 import { expect, it } from "vitest";
-import { runProgram } from "../tree/supervision/processes.js";
+import { runProgram } from "../processes/processes.js";
 import { shopOn } from "./storages.js";
 
 const BOOKS = Array.from({ length: 10 }, () => ({ got: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10], charges: 10 }));

@@ -5,9 +5,9 @@ import { memoryActors } from "../../src/actors/state/memory.js";
 import { actorKind, type App } from "../../src/app.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import { createNode, type StartContext } from "../../src/index.js";
-import { announceSignal } from "../../src/tree/node/signals.js";
+import { announceSignal } from "../../src/nodes/signals.js";
 import { recorder } from "./shop.js";
-import { feedOf, Fleet, type Member } from "./singleton-fleet.js";
+import { feedOf, Fleet, type Member } from "./singletons/singleton-fleet.js";
 
 const SHARDS = 8;
 const IDS = Array.from({ length: 16 }, (_, n) => `i${n}`);

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import type { AppOptions } from "../../src/app.js";
-import { startNatsServer } from "../support/nats-server.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 export function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "fractal-tree-"));

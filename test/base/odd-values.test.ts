@@ -8,9 +8,9 @@ import { printedDataOf } from "../../src/base/mishaps.js";
 import { ownCopy } from "../../src/base/own-copy.js";
 import { redactedStart } from "../../src/base/secrets.js";
 import { repairedResult } from "../../src/tasks/client/task-values.js";
-import { areEqual, differences } from "../../src/tree/node/machine/listed/equal-args.js";
-import { expandsTooFar } from "../../src/tree/protocol/expanded-size.js";
-import { asPlainData, withPlainErrors } from "../../src/tree/statechart/plain-context.js";
+import { areEqual, differences } from "../../src/machine-nodes/listed/equal-args.js";
+import { expandsTooFar } from "../../src/tree/protocol/payloads/expanded-size.js";
+import { asPlainData, withPlainErrors } from "../../src/statechart/plain-context.js";
 import { encode } from "../../src/web/browser/codec.js";
 import { checkInstances } from "../../src/web/gateway/lost-values.js";
 

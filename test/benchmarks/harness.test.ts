@@ -9,7 +9,7 @@ import {
 } from "../../benchmarks/harness/bench.js";
 import { median, missing, quantile, type Row, rounded, toRows } from "../../benchmarks/harness/rows.js";
 import { toTable, verdict } from "../../benchmarks/harness/table.js";
-import { findNatsServer } from "../support/find-nats-server.js";
+import { findNatsServer } from "../support/servers/find-nats-server.js";
 import { run, runProgram } from "./program.js";
 
 function readings(variant: string, ...values: readonly number[]): readonly TakenReading[] {

@@ -1,7 +1,7 @@
 /** Faults at random, from the seed: at processes, at servers, and between servers. What is done is undone by `end`. */
 import type { Random } from "fractal-tree";
 import { seededRandom } from "fractal-tree/testing";
-import type { NatsCluster } from "../support/nats-cluster.js";
+import type { NatsCluster } from "../support/servers/nats-cluster.js";
 import type { KnownProcess, Operator } from "./operator.js";
 import type { ChaosPlan } from "./plan.js";
 import type { JournalWriter } from "./records.js";

@@ -1,6 +1,6 @@
 /** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--cloud | --hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
 import { inspect, parseArgs } from "node:util";
-import { whyNoHosts } from "../support/hosts.js";
+import { whyNoHosts } from "../support/servers/hosts.js";
 import { compilePrograms } from "../support/programs.js";
 import { type ActorChaosOptions, runActorChaos } from "./actors/run.js";
 import { ACTOR_ENGINES } from "./actors/servers.js";

@@ -6,7 +6,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startNatsCluster } from "../support/nats-cluster.js";
+import { startNatsCluster } from "../support/servers/nats-cluster.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { checkHistory } from "./checks.js";
 import { Faults } from "./faults.js";

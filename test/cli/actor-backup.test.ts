@@ -7,9 +7,9 @@ import type { Log } from "../../src/index.js";
 import { jetStreamLog } from "../../src/nats.js";
 import { raftLog } from "../../src/raft.js";
 import { actor, idsOf } from "../actors/state/samples.js";
-import { connect, QUICK } from "../nats/jet-stream-kit.js";
+import { connect, QUICK } from "../nats/storage/jet-stream-kit.js";
 import { scratchFolder } from "../log/raft/folders.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { runCli } from "./run-cli.js";
 
 /** Adds an actor to the second of three shards, and returns what a host would see. */

@@ -5,7 +5,7 @@ import { actorKind, actors, sendToActor, memoryActors } from "../../src/actors.j
 import { createNode, type Node, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { replayCrash } from "../../src/testing/index.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { shopCli } from "./run-cli.js";
 import { findings } from "../support/findings.js";

@@ -4,7 +4,7 @@ import { createMachine } from "xstate";
 import { actorKind, actors, memoryActors } from "../../src/actors.js";
 import { createNode } from "../../src/index.js";
 import { clientPermissions, connectNats } from "../../src/nats.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { runCli } from "./run-cli.js";
 
 it("calls an actor's host without the permissions for direct routes", async () => {

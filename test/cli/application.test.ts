@@ -12,10 +12,10 @@ import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js
 import { SECTIONS } from "../../src/cli/commands.js";
 import { TOKEN_HEADER } from "../../src/operations/dashboard/wire.js";
 import { textOf } from "../../src/base/mishaps.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
-import { queryOnce } from "../support/postgres-replica.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
+import { queryOnce } from "../support/servers/postgres-replica.js";
 import { startCli } from "./run-cli.js";
 
 const PASSWORD = "s3cret-word";

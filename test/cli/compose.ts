@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { expect, onTestFinished, vi } from "vitest";
 import { parse } from "yaml";
 import { freePorts } from "../support/ports.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 export const docker = (name: string): string => join(import.meta.dirname, "../../examples/docker", name);
 

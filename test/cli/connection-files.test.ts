@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { natsOptionsOf, openTransport } from "../../src/cli/connection.js";
 import { ORDINARY_FILES, OTHER_ENCODINGS } from "../base/saved-files.js";
 import { eventually } from "../support/eventually.js";
-import { hostedAccount } from "../support/nats-jwt.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { hostedAccount } from "../support/servers/nats-jwt.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 
 const hosted = hostedAccount();
 const folder = mkdtempSync(join(tmpdir(), "fractal-tree-creds-"));

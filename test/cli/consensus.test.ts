@@ -6,10 +6,10 @@ import { expect, it, onTestFinished } from "vitest";
 import { elect } from "../../src/index.js";
 import { natsPermissions, raftPermissions } from "../../src/nats.js";
 import { raftLog, raftOperator } from "../../src/raft.js";
-import { authorization, openAs, speaker, TREE as tree } from "../nats/permission-stage.js";
+import { authorization, openAs, speaker, TREE as tree } from "../nats/permissions/permission-stage.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { eventually } from "../support/eventually.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { runCli } from "./run-cli.js";
 
 it("a verb without its member is a wrong argument", async () => {

@@ -8,7 +8,7 @@ import { childProcess, createNode, machineAt, type Node, pool, workerThread } fr
 import { connectNats } from "../../src/nats.js";
 import { replayCrash } from "../../src/testing/index.js";
 import { eventually } from "../support/eventually.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { startCli } from "./run-cli.js";
 

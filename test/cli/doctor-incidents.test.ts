@@ -5,9 +5,9 @@ import { liveKind, startApp } from "../../src/app.js";
 import { doctor } from "../../src/cli/doctor/command.js";
 import type { Finding } from "../../src/cli/doctor/finding.js";
 import { machineAt, sendToNode } from "../../src/index.js";
-import { nodeOperations } from "../../src/tree/node/operating/node-operations.js";
+import { nodeOperations } from "../../src/inspection/operating/node-operations.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 function fail(): never {
   throw new Error("bad frame");

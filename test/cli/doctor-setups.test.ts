@@ -10,12 +10,12 @@ import { formatNatsPermissions, jetStreamLog, type JetStreamLogOptions, natsPerm
 import { postgresLog } from "../../src/postgres.js";
 import { hosting, schedules, tasks } from "../../src/services.js";
 import { postgresState, workflows } from "../../src/workflows.js";
-import { ask, connect, isAtLeast, QUICK } from "../nats/jet-stream-kit.js";
+import { ask, connect, isAtLeast, QUICK } from "../nats/storage/jet-stream-kit.js";
 import { eventually } from "../support/eventually.js";
 import { freePorts } from "../support/ports.js";
-import { hostedAccount } from "../support/nats-jwt.js";
-import { type NatsServer, type NatsServerOptions, startNatsServer } from "../support/nats-server.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { hostedAccount } from "../support/servers/nats-jwt.js";
+import { type NatsServer, type NatsServerOptions, startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { examined } from "./doctor-kit.js";
 
 afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());

@@ -13,7 +13,7 @@ import { checkClock, checkNode, checkSecurity } from "../../src/cli/doctor/serve
 import { createNode, memberPath } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { tasks } from "../../src/services.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { requiredProgram } from "../support/required-programs.js";
 import { examined } from "./doctor-kit.js";

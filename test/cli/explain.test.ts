@@ -18,7 +18,7 @@ import {
 import { createNode } from "../../src/index.js";
 import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 import { runCli, startCli } from "./run-cli.js";
 
 const WAIT = { timeoutMs: PATIENCE_MS };

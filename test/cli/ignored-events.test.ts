@@ -8,9 +8,9 @@ import { liveKind, sendToActor } from "../../src/app.js";
 import { createNode, machineAt, type Node, sendToNode } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { eventually } from "../support/eventually.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
 import { runCli } from "./run-cli.js";
 
 const door = setup({ guards: { hasKey: () => false } }).createMachine({

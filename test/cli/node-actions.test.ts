@@ -5,10 +5,10 @@ import { afterAll, beforeAll, expect, inject, onTestFinished, test } from "vites
 import { childProcess, createNode, type Node, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { nodeProblems } from "../../src/operations/observe/problems/nodes.js";
-import { nodeOperations } from "../../src/tree/node/operating/node-operations.js";
+import { nodeOperations } from "../../src/inspection/operating/node-operations.js";
 import { PATIENT } from "../operations/dashboard/shop.js";
 import { eventually } from "../support/eventually.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { runCli, shopCli, startCli } from "./run-cli.js";

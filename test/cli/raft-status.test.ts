@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { connectNats } from "../../src/nats.js";
 import { raftLog } from "../../src/raft.js";
 import { scratchFolder } from "../log/raft/folders.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { runCli } from "./run-cli.js";
 
 it.each([

@@ -11,7 +11,7 @@ import { inspectRaftFolder } from "../../src/raft.js";
 import { stores } from "../../src/services.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { eventually } from "../support/eventually.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { runCli, startCli } from "./run-cli.js";
 
 /** The fields that the commands print with `--json`; each has some of them. */

@@ -14,7 +14,7 @@ import { workSteps } from "../../src/workflows.js";
 import { runCli } from "./run-cli.js";
 import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 import { errorWithSecrets, HARMLESS_TEXTS, SECRET, SECRET_FIELDS, SECRET_TEXTS } from "../support/secret-samples.js";
 
 const FEED = "https://shop.example/feed?key=spring";

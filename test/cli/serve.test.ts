@@ -16,7 +16,7 @@ import { createClient, createNode, healthHandler } from "../../src/index.js";
 import { stores, tasks } from "../../src/services.js";
 import { serveSteps, workflows } from "../../src/workflows.js";
 import { explainedAt } from "../operations/dashboard/link.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { compose, docker, PASSWORD } from "./compose.js";
 import { runCli } from "./run-cli.js";
 import { startServe } from "./run-serve.js";

@@ -4,8 +4,8 @@ import { type App, linkTasks, startApp } from "../../src/app.js";
 import { createNode } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { tasks } from "../../src/services.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 import { runCli, shopCli, startCli } from "./run-cli.js";
 
 const SITE = "shop.north.s1";

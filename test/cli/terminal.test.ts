@@ -18,11 +18,11 @@ import { clientPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
 import { explainedAt, printedLink } from "../operations/dashboard/link.js";
-import { authorization, type LiveTree, startTree, TREE } from "../nats/permission-stage.js";
+import { authorization, type LiveTree, startTree, TREE } from "../nats/permissions/permission-stage.js";
 import { gate } from "../tree/node/kit.js";
 import { requiredProgram } from "../support/required-programs.js";
 import { eventually } from "../support/eventually.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { MAIN, runCli, startCli } from "./run-cli.js";
 

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { printChanges } from "../../src/cli/terminal/tree.js";
 import { createClient } from "../../src/index.js";
-import { puppet, stage } from "../tree/machine-node/stage.js";
+import { puppet, stage } from "../machine-nodes/stage.js";
 import { World } from "../tree/node/kit.js";
 
 test.for([false, true])("watch calls a subtree UNKNOWN while its top is gone, with json: %s", async (json) => {

@@ -7,7 +7,7 @@ import { createNode, HandlerError, memoryLog, type Node, operation, type Transpo
 import { connectNats } from "../../src/nats.js";
 import { hosting, schedules, task, tasks, workstreams } from "../../src/services.js";
 import { stepType, workflow, workflows, type Workflows } from "../../src/workflows.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { failureOf, folderWith } from "../workstreams/kit.js";
 import { runCli, shopCli } from "./run-cli.js";
 

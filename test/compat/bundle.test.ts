@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { ROOT } from "../package/user-shell.js";
 import { scratchFolder } from "../log/raft/folders.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { needsPosix } from "../support/needs-posix.js";
 
 const PROGRAM = `

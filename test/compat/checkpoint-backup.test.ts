@@ -5,11 +5,11 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { afterAll, expect, it } from "vitest";
 import { assertTaskFilesPresent, verifyTaskFiles } from "../../src/cli/backup/backlog-file.js";
 import type { LogImage } from "../../src/log/backup/image.js";
-import { queryOnce } from "../support/postgres-replica.js";
+import { queryOnce } from "../support/servers/postgres-replica.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
-import { restoreBackup, withQueue, writeBackup } from "./stored-backlog.js";
-import { dataFolder } from "./stored-formats.js";
+import { restoreBackup, withQueue, writeBackup } from "./stored/stored-backlog.js";
+import { dataFolder } from "./stored/stored-formats.js";
 
 const current = await loadRelease("current");
 afterAll(stopPostgres);

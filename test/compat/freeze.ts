@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { ROOT, temporaryFolder } from "../package/user-shell.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { shownNames } from "./shown-names.js";
-import { dataFolder, type Origin, STORED_FORMATS } from "./stored-formats.js";
+import { dataFolder, type Origin, STORED_FORMATS } from "./stored/stored-formats.js";
 import { importWithoutStacks } from "./without-stacks.js";
 
 const [revision = ""] = process.argv.slice(2);

@@ -9,7 +9,7 @@ import { uncertainUndosOf } from "../../machines/workflows/uncertain-undos.js";
 import { keptMsOf } from "../../src/actors/shard/steps/generated-key.js";
 import { AS_PLAIN_DATA, decodeSnapshot, toLiveError, unmark } from "../../src/actors/statechart/snapshot-codec.js";
 import { decodeCheckpoint } from "../../src/tasks/checkpoints/checkpoint-values.js";
-import { decodePayload } from "../../src/tree/protocol/payload.js";
+import { decodePayload } from "../../src/tree/protocol/payloads/payload.js";
 
 const frozen = JSON.parse(readFileSync(new URL("frozen-values/values.json", import.meta.url), "utf8"));
 const bytesOf = (hex: string): Uint8Array => new Uint8Array(Buffer.from(hex, "hex"));

@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { loadRelease } from "./releases.js";
-import { dataFolder } from "./stored-formats.js";
-import { finishHistory, withOrders, writeHistory } from "./stored-history.js";
+import { dataFolder } from "./stored/stored-formats.js";
+import { finishHistory, withOrders, writeHistory } from "./stored/stored-history.js";
 
 test("a backup and a restore keep the history", async () => {
   const api = await loadRelease("current");

@@ -3,11 +3,11 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, vi } from "vitest";
 import { temporaryFolder } from "../package/user-shell.js";
-import { findNatsServer } from "../support/find-nats-server.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { findNatsServer } from "../support/servers/find-nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENTLY } from "../support/patience.js";
 import { freePort } from "../support/ports.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import type { RunningProgram } from "./running-program.js";
 
 type Start = (variables?: NodeJS.ProcessEnv, ...args: readonly string[]) => RunningProgram;

@@ -10,14 +10,14 @@ import type { Node } from "../../src/index.js";
 import type { RunningWorkstream } from "../../src/services.js";
 import type { isGivenUpError } from "../../src/workflows/held/owners.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { forever, logbook, World } from "../tree/node/kit.js";
 import { settling } from "../workflows/kit.js";
 import { filesIn, folderWith } from "../workstreams/kit.js";
 import type { Release } from "./entry-points.js";
 import { loadRelease } from "./releases.js";
 import { loadReworded } from "./reworded-build.js";
-import { startShop } from "./stored-app.js";
+import { startShop } from "./stored/stored-app.js";
 
 interface Readers {
   readonly rewordSilence: typeof rewordSilence;

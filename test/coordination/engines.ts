@@ -6,7 +6,7 @@ import { connectNats, jetStreamLog } from "../../src/nats.js";
 import type { World } from "../tree/node/kit.js";
 import { simulatedMember } from "../log/raft/simulation/cluster.js";
 import { SimulatedDisk } from "../log/raft/simulation/simulated-disk.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { TimelessLog } from "./timeless-log.js";
 
 export interface Engine {

@@ -9,8 +9,8 @@ import { holdLock, hosting, locks } from "../../src/services.js";
 import { replayCrash, testApp } from "../../src/testing/index.js";
 import { quiet } from "../actors/live/kit.js";
 import { crashOfRoot } from "../testing/crashes/crashed.js";
-import { jam, slowWork } from "../tree/machine-node/slow-work.js";
-import { stage } from "../tree/machine-node/stage.js";
+import { jam, slowWork } from "../machine-nodes/slow-work.js";
+import { stage } from "../machine-nodes/stage.js";
 
 const NAME = "job/7";
 

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, inject, onTestFinished, test } from "vitest";
 import { compare, type Entry, EXPECTED } from "../../examples/demo/records.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 

@@ -8,7 +8,7 @@ import { expect, inject, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { type Command, LEASE_MS } from "../../examples/devices/protocol.js";
 import { freePort } from "../support/ports.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const PATIENT = { timeout: 60_000 };
 const LIMIT_WATTS = 30_000;

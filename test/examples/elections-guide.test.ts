@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { expect, inject, it, onTestFinished } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { sectionOf } from "../support/manual.js";
-import { startNatsServer } from "../support/nats-server.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const elections = sectionOf("guides/from-parts.md", "Leader election");
 const [amongNodes = ""] = codeBlocksIn(elections).map(({ code }) => code);

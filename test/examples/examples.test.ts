@@ -7,11 +7,11 @@ import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterEach, describe, expect, inject, it } from "vitest";
-import { findNatsServer } from "../support/find-nats-server.js";
+import { findNatsServer } from "../support/servers/find-nats-server.js";
 import { unexpectedStderr } from "../support/failure-warnings.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { freePort } from "../support/ports.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { folderWith } from "../workstreams/kit.js";
 import { keepAsking } from "./keep-asking.js";
 

@@ -11,7 +11,7 @@ import { startApp } from "fractal-tree/app";
 import { expect, inject, onTestFinished, test, vi } from "vitest";
 import type { job } from "../../examples/farm/job.js";
 import { type Command, DISPATCHER, pipeline } from "../../examples/farm/pipeline.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { PATIENCE_MS, PATIENTLY } from "../support/patience.js";
 

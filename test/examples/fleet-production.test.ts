@@ -14,11 +14,11 @@ import { HeadOffice } from "../../examples/fleet/head-office.js";
 import { Network, Passwords } from "../../examples/fleet/production/servers.js";
 import { startSite } from "../../examples/fleet/site.js";
 import { eventually } from "../support/eventually.js";
-import { findNatsServer } from "../support/find-nats-server.js";
-import { signalChild, spawnServer, untilLogged } from "../support/nats-server.js";
+import { findNatsServer } from "../support/servers/find-nats-server.js";
+import { signalChild, spawnServer, untilLogged } from "../support/servers/nats-server.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { freePort } from "../support/ports.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { requiredProgram } from "../support/required-programs.js";
 
 const HUBS = ["hub1", "hub2", "hub3"];

@@ -10,7 +10,7 @@ import { Settings } from "../../examples/fleet/contract.js";
 import { fileEpochStore, load, save } from "../../examples/fleet/files.js";
 import { HeadOffice } from "../../examples/fleet/head-office.js";
 import { startSite } from "../../examples/fleet/site.js";
-import { findNatsServer } from "../support/find-nats-server.js";
+import { findNatsServer } from "../support/servers/find-nats-server.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { PATIENCE_MS } from "../support/patience.js";
 

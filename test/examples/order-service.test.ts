@@ -9,9 +9,9 @@ import { Client } from "pg";
 import { expect, inject, onTestFailed, onTestFinished, test } from "vitest";
 import { listen } from "../../src/operations/dashboard/listen.js";
 import { runCli } from "../cli/run-cli.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const EXAMPLE = new URL("../../examples/order-service/", import.meta.url);
 const SOURCES = new Map<string, string>();

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { Client } from "pg";
 import { expect, inject, it, onTestFinished } from "vitest";
 import { startApp } from "../../src/app.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const EXAMPLE = join(import.meta.dirname, "../../examples/feed-consumer");
 const migration = readFileSync(join(EXAMPLE, "cursors.sql"), "utf8");

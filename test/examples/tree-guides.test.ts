@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { expect, inject, onTestFinished, test } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { blocksOf } from "../support/manual.js";
-import { signalChild, startNatsServer } from "../support/nats-server.js";
+import { signalChild, startNatsServer } from "../support/servers/nats-server.js";
 import { freePort } from "../support/ports.js";
 import { folderWith } from "../workstreams/kit.js";
 

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { exceedsBytes } from "../../machines/state/value-size.js";
-import { encodePayload } from "../../src/tree/protocol/payload.js";
+import { encodePayload } from "../../src/tree/protocol/payloads/payload.js";
 
 it("never rejects a value that fits", () => {
   const values = fc.jsonValue().filter((value) => !JSON.stringify(value).includes("__proto__"));

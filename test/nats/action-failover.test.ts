@@ -7,8 +7,8 @@ import { connectNats } from "../../src/nats.js";
 import { type ActionEvent, TOKEN_HEADER } from "../../src/operations/dashboard/wire.js";
 import { hosting, tasks } from "../../src/services.js";
 import { PATIENT } from "../operations/dashboard/shop.js";
-import { type NatsCluster, startNatsCluster } from "../support/nats-cluster.js";
-import type { NatsServer } from "../support/nats-server.js";
+import { type NatsCluster, startNatsCluster } from "../support/servers/nats-cluster.js";
+import type { NatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
 const TOKEN = "a-token-for-the-tests";

@@ -5,10 +5,10 @@ import { createClient, createNode, type Endpoint, memoryLog, type Node, type Tra
 import { clientPermissions, jetStreamLog, natsPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { listKind, range } from "../actors/cluster/kit.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
-import { authorization, openAs, TREE } from "./permission-stage.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
+import { authorization, openAs, TREE } from "./permissions/permission-stage.js";
 
 const SHARDS = 2;
 const IDS = range(8).map((n) => `x${n}`);

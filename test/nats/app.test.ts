@@ -5,9 +5,9 @@ import { Pool } from "pg";
 import { beforeAll, expect, it } from "vitest";
 import { startApp } from "../../src/app.js";
 import { failureOf, recorder, runShopTwice, startShop, useShop } from "../app/shop.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { freePort } from "../support/ports.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 let nats: string;
 let storage: string;

@@ -7,7 +7,7 @@ import { ask, createClient, createNode, machineAt, reply } from "../../src/index
 import { connectNats } from "../../src/nats.js";
 import { askerOf, receiverOf, replyTo } from "../actors/asks/kit.js";
 import { eventually } from "../support/eventually.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 
 it("answers a client from all three kinds, and a durable actor from a node", async () => {
   const server = await startNatsServer();

@@ -4,7 +4,7 @@ import { type Client, createClient, type HandlerContext, memoryLog } from "../..
 import { clientPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { CLIENT_USES } from "../coordination/client-uses.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import {
   authorization,
@@ -15,7 +15,7 @@ import {
   startTree,
   TREE,
   userForEach,
-} from "./permission-stage.js";
+} from "./permissions/permission-stage.js";
 
 const USERS = {
   ...userForEach(["shop", "shop.a", "shop.a.x"]),

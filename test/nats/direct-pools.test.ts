@@ -2,9 +2,9 @@
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
 import { pool } from "../../src/index.js";
 import { examined } from "../cli/doctor-kit.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { COMMANDS, DirectStage } from "./direct-stage.js";
-import { TREE } from "./permission-stage.js";
+import { TREE } from "./permissions/permission-stage.js";
 
 const children = [pool("orders", { direct: true })];
 

@@ -12,9 +12,9 @@ import {
   type Transport,
 } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import type { NatsServer } from "../support/nats-server.js";
+import type { NatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { TREE } from "./permission-stage.js";
+import { TREE } from "./permissions/permission-stage.js";
 
 export const COMMANDS = { who: (_: unknown, { path, caller }: HandlerContext): string => `${caller} at ${path}` };
 

@@ -8,9 +8,9 @@ import { type App, type AppOptions, operation, startApp, task } from "../../src/
 import { clientPermissions, formatNatsPermissions, natsPermissions } from "../../src/nats.js";
 import { failureOf, recorder } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
 
 const CONFLICT = "already runs on this NATS account with another database";
 const mail = task("mail", operation<string, void>());

@@ -7,9 +7,9 @@ import { BLIND, type Knowledge } from "../tree/fuzz/knowledge.js";
 import { PATHS, SUBJECTS } from "../tree/fuzz/live-tree.js";
 import { anyBytesShot, anyOutsiderShot, anyReplay } from "../tree/fuzz/shots.js";
 import { surfaced } from "../tree/fuzz/surfaced.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { authorization, type LiveTree, observe, startTree, type Wire } from "./permission-stage.js";
+import { authorization, type LiveTree, observe, startTree, type Wire } from "./permissions/permission-stage.js";
 
 const SHOTS = 1_500;
 const FLOOD = 25_000;

@@ -8,7 +8,7 @@ import { Coverage, drive } from "../tree/node/paths/drive.js";
 import type { Style, Timing } from "../tree/node/paths/family.js";
 import { pathsCovering } from "../tree/node/paths/model.js";
 import { driveSlowStarts } from "../tree/node/paths/slow-starts.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { natsStage } from "./nats-stage.js";
 
 /** Long enough for a busy machine. */

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { CommandError, createNode, type HandlerContext, HandlerError, type NodeOptions } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 
 const reserve = (): never => {
   throw new HandlerError("OUT_OF_STOCK", { message: "two are left", details: { left: 2 }, retryable: true });

@@ -4,10 +4,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import * as core from "../../src/index.js";
 import * as nats from "../../src/nats.js";
 import { lendTransport, type MessagePort, PortTransport } from "../../src/tree/transport/port-transport.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { clientsOf } from "./clients-of.js";
-import { authorization, eventually, TREE as tree } from "./permission-stage.js";
+import { authorization, eventually, TREE as tree } from "./permissions/permission-stage.js";
 
 /** The detector suspects nobody in these tests. */
 const UNHURRIED = { failureDetector: { pauseMs: PATIENCE_MS, deadMs: 2 * PATIENCE_MS }, commandTimeoutMs: PATIENCE_MS };

@@ -5,9 +5,9 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type CommandOutcome, createNode, type Node, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS, PATIENTLY } from "../support/patience.js";
-import { startTcpProxy, type TcpProxy } from "../support/tcp-proxy.js";
+import { startTcpProxy, type TcpProxy } from "../support/servers/tcp-proxy.js";
 
 let server: NatsServer;
 /** Between the caller and the server. A server that is stopped may pass on what it gets in the next moment. */

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type NodeOptions, pool, poolAt } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { startNatsCluster } from "../support/nats-cluster.js";
+import { startNatsCluster } from "../support/servers/nats-cluster.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
 /** The detector suspects nobody in these tests. */

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { InvalidOptionError, InvalidPathError } from "../../src/base/errors.js";
 import type { NatsTransportSettings } from "../../src/nats.js";
 import type { Transport } from "../../src/tree/transport/transport.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENTLY } from "../support/patience.js";
 import { collect, settled, transportConformance } from "../tree/transport/conformance.js";
 

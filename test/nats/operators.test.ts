@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { createClient, createNode, type Node, nodeOperations } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
 const UNHURRIED = {

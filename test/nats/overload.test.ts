@@ -8,7 +8,7 @@ import { heapBytes } from "../../benchmarks/harness/heap.js";
 import { Load } from "../../benchmarks/soak/steady-load.js";
 import { createNode, type Node, type NodeOptions, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
 const CONCURRENCY = 4;

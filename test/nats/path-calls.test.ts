@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { createNode, type HandlerContext, type Node, type NodeOptions } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
 

@@ -17,9 +17,9 @@ import {
 } from "../../src/index.js";
 import { natsPermissions } from "../../src/nats.js";
 import { gate } from "../tree/node/kit.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { authorization, openAs, speaker, TREE } from "./permission-stage.js";
+import { authorization, openAs, speaker, TREE } from "./permissions/permission-stage.js";
 
 const USERS = {
   shop: natsPermissions("shop", { tree: TREE, pools: ["orders"] }),

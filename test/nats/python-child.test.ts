@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { createNode, type Node } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { expect, onTestFinished, test } from "vitest";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { requiredProgram } from "../support/required-programs.js";

@@ -5,8 +5,8 @@ import { quiet } from "../actors/live/kit.js";
 import { enter, idsIn, member, say } from "../actors/live/rooms-kit.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { eventually } from "../support/eventually.js";
-import { startNatsServer } from "../support/nats-server.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const lobbyOf = (app: App) => app.live.of(member).room("lobby");
 

@@ -4,9 +4,9 @@ import { beforeAll, expect, it } from "vitest";
 import { startApp } from "../../src/app.js";
 import { downSubject, upSubject } from "../../src/tree/protocol/subjects.js";
 import { recorder } from "../app/shop.js";
-import { startNatsServer } from "../support/nats-server.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
 
 let nats: string;
 let postgres: Postgres;

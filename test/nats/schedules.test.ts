@@ -4,8 +4,8 @@ import { createClient, createNode } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting, schedules } from "../../src/services.js";
 import { postgresState, workflows } from "../../src/workflows.js";
-import { startNatsServer } from "../support/nats-server.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const EVERY_MS = 500;
 

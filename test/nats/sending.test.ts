@@ -10,7 +10,7 @@ import { connectNats } from "../../src/nats.js";
 import { quiet } from "../actors/live/kit.js";
 import { mail } from "../actors/sending/kit.js";
 import { readPage } from "../support/manual.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
 const SUPERVISED = ["plain", "host", "replica"] as const;

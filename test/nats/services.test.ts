@@ -7,8 +7,8 @@ import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting, locks, replicas, singleton, stores } from "../../src/services.js";
 import { PATIENTLY } from "../support/patience.js";
 import { StallFreeClock } from "../support/stall-free-clock.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 
 let server: NatsServer;
 let probe: NatsConnection;

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createNode, type Node } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS, PATIENTLY } from "../support/patience.js";
 
 /** A proxy that passes what the server sends through `shape`, one chunk after another. */

@@ -7,7 +7,7 @@ import { linkTasks, startApp } from "fractal-tree/app";
 import { connectNats } from "fractal-tree/nats";
 import { hosting, tasks } from "fractal-tree/services";
 import { test } from "vitest";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 
 const BYTES_PER_MS = 2;
 const PACKET_BYTES = 500;

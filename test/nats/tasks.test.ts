@@ -4,7 +4,7 @@ import { createNode, type Node, type Transport } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting, tasks } from "../../src/services.js";
 import { PATIENTLY } from "../support/patience.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
 
 ignoreStalls();

@@ -4,10 +4,10 @@ import { createNode, type Logger, type Node, type NodeOptions } from "../../src/
 import { natsPermissions } from "../../src/nats.js";
 import { examined } from "../cli/doctor-kit.js";
 import { eventually } from "../support/eventually.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { freePort } from "../support/ports.js";
-import { connect } from "./jet-stream-kit.js";
-import { authorization, TREE, userForEach, type Users } from "./permission-stage.js";
+import { connect } from "./storage/jet-stream-kit.js";
+import { authorization, TREE, userForEach, type Users } from "./permissions/permission-stage.js";
 
 afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
 

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { UPGRADE_STEP } from "../../src/base/upgrade-step.js";
 import type { Release } from "../compat/entry-points.js";
 import { loadRelease, PREVIOUS } from "../compat/releases.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 
 const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
 

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { createNode, type Node, type NodeEnd, type Transport, watchNode } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { settled } from "../tree/transport/conformance.js";
 

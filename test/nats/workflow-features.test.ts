@@ -4,7 +4,7 @@ import { createNode } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { storeState } from "../../src/workflows/state/store-state.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { openStore } from "../workflows/features/store-backend.js";
 import { testFeatures } from "../workflows/features/suite.js";
 

@@ -4,7 +4,7 @@ import { createNode, memoryLog, memoryTransport, type Node, type Transport } fro
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting, type RunningWorkstream, workstreams } from "../../src/services.js";
 import { startMembers } from "../log/raft/real-members.js";
-import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
 import { convergenceConformance } from "../workstreams/conformance/convergence.js";
 import { filesConformance } from "../workstreams/conformance/files.js";

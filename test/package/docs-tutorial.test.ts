@@ -9,9 +9,9 @@ import { parse } from "yaml";
 import type { CodeBlock } from "../../docs/site/code-blocks.js";
 import { managedServer } from "../postgres/managed/server.js";
 import { blocksOf } from "../support/manual.js";
-import { signalChild, startNatsServer } from "../support/nats-server.js";
+import { signalChild, startNatsServer } from "../support/servers/nats-server.js";
 import { freePort } from "../support/ports.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 

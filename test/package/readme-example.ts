@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import { type CodeBlock, codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { RunningProgram } from "../compat/running-program.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { ROOT, runAsUser } from "./user-shell.js";
 
 const TSX = join(ROOT, "node_modules/tsx/dist/cli.mjs");

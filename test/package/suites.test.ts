@@ -65,14 +65,14 @@ it("the quick suite has the quick files, the new ones, and the quickest of each 
 
 it("the quick suite has every test of users' machines, and less of the peripheral folders", () => {
   const durations = {
-    "test/tree/machine-node/slow.test.ts": 20,
+    "test/machine-nodes/slow.test.ts": 20,
     "test/tree/node/slow.test.ts": 20,
     "test/tree/node/medium.test.ts": 0.8,
     "test/cli/medium.test.ts": 0.8,
     "test/cli/quick.test.ts": 0.4,
   };
   expect(selectQuick(Object.keys(durations), durations, [])).toEqual([
-    "test/tree/machine-node/slow.test.ts",
+    "test/machine-nodes/slow.test.ts",
     "test/tree/node/medium.test.ts",
     "test/cli/quick.test.ts",
   ]);

@@ -5,10 +5,10 @@ import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { createNode, executable, memoryTransport, type Node } from "../../src/index.js";
-import { inspectorVariables } from "../../src/tree/supervision/inspector-options.js";
+import { inspectorVariables } from "../../src/processes/inspector-options.js";
 import { IS_WINDOWS } from "../support/platform.js";
 import { freePort } from "../support/ports.js";
-import { contentOf, scratchFolder } from "../tree/supervision/program-supervisor.js";
+import { contentOf, scratchFolder } from "../processes/program-supervisor.js";
 
 describe("an executable", () => {
   async function supervisor(): Promise<Node> {

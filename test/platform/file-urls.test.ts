@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { pathOfFileUrl } from "../../src/app/options/storage-text.js";
 import { folderOf } from "../../src/cli/storage.js";
-import { scratchFolder } from "../tree/supervision/program-supervisor.js";
+import { scratchFolder } from "../processes/program-supervisor.js";
 import { needsPosix } from "../support/needs-posix.js";
 
 test.for([

@@ -9,7 +9,7 @@ import { postgresState } from "../../src/workflows.js";
 import { conformsToActorState } from "../actors/state/conformance.js";
 import { actor, COMMITTED, FENCED, idsOf } from "../actors/state/samples.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { countedPool } from "./counted-pool.js";
 
 let connectionString: string;

@@ -10,8 +10,8 @@ import { startApp } from "../../src/app.js";
 import { counter, double, failureOf, recorder, runShopTwice, startShop, useShop } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";
 import { freePort } from "../support/ports.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
 
 let postgres: Postgres;
 let storage: string;

@@ -17,7 +17,7 @@ import { SimulatedClock } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
 import { assignmentOrder, createMany, queueConformance, resultsOf } from "../tasks/backlog/conformance.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { limitFindings } from "../support/findings.js";
 
 type Options = Omit<AppOptions, "name" | "storage">;

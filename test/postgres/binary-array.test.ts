@@ -2,7 +2,7 @@
 import { Client } from "pg";
 import { expect, it } from "vitest";
 import { BinaryArray } from "../../src/base/postgres/binary-array.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 it("sends numbers, texts, bytes and nulls unchanged, in one or two dimensions", async () => {
   await using postgres = await startPostgres(await findPostgres());

@@ -10,11 +10,11 @@ import { hosting, tasks } from "../../src/services.js";
 import { postgresBacklog } from "../../src/tasks/backlog/postgres-backlog.js";
 import { PostgresCheckpoints } from "../../src/tasks/backlog/postgres-checkpoints.js";
 import { BACKLOG_LEDGER } from "../../src/tasks/backlog/postgres-schema.js";
-import { dataFolder } from "../compat/stored-formats.js";
+import { dataFolder } from "../compat/stored/stored-formats.js";
 import { eventually } from "../support/eventually.js";
-import { startNatsServer } from "../support/nats-server.js";
-import { queryOnce } from "../support/postgres-replica.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
+import { queryOnce } from "../support/servers/postgres-replica.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const postgres = await startPostgres(await findPostgres());
 const nats = await startNatsServer({ jetstream: true });

@@ -7,7 +7,7 @@ import { workPollOf } from "../../src/base/postgres/work-poll.js";
 import { SimulatedClock } from "../../src/testing/world/simulated-clock.js";
 import { CommitAnnouncer } from "../../src/tasks/creator/commit-announcer.js";
 import { recorder } from "../app/shop.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 
 const mail = task("mail", operation<string, void>());
 let postgres: Postgres;

@@ -17,8 +17,8 @@ import { barriers, elections, replicas, schedules, stores, tasks, workstreams } 
 import { workflows } from "../../src/workflows.js";
 import { examined } from "../cli/doctor-kit.js";
 import { runCli } from "../cli/run-cli.js";
-import { startNatsServer } from "../support/nats-server.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const ITEMS_MAX = 6;
 const WINDOW_SIZE = 2;

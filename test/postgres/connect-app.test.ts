@@ -17,10 +17,10 @@ import {
 } from "../../src/app.js";
 import { postgresActors } from "../../src/actors.js";
 import { recorder } from "../app/shop.js";
-import { startPgBouncer } from "../support/pgbouncer.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
-import { queryOnce } from "../support/postgres-replica.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
+import { startPgBouncer } from "../support/servers/pgbouncer.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
+import { queryOnce } from "../support/servers/postgres-replica.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
 import { countedPool } from "./counted-pool.js";
 import { sold, startTills, till } from "./till.js";
 

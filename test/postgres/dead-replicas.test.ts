@@ -6,8 +6,8 @@ import { resolveAppOptions } from "../../src/app/options/options.js";
 import { Registration } from "../../src/app/storage/registration.js";
 import { Database } from "../../src/base/postgres/database.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
 
 let postgres: Postgres;
 let admin: Pool;

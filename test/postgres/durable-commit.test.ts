@@ -4,7 +4,7 @@ import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { withDurableCommit } from "../../src/base/postgres/durable-commit.js";
 import { connectApp } from "../../src/app.js";
 import { counter, double, startShop, useShop, welcome } from "../app/shop.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 
 let server: Postgres;
 let admin: Pool;

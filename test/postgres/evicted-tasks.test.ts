@@ -9,7 +9,7 @@ import { encodeOutcome } from "../../src/tasks/backlog/record-codec.js";
 import { encodeRow } from "../../src/tasks/backlog/row-codec.js";
 import { unhandledTasks } from "../../src/tasks/tasks.js";
 import { recorder } from "../app/shop.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 interface Evicted {
   readonly id: string;

@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { startApp } from "fractal-tree/app";
 import { Pool } from "pg";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { exitStateOf, processFingerprint } from "../../src/tree/supervision/exit-proof.js";
-import { startPgBouncer } from "../support/pgbouncer.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
-import { isRunning, runProgram } from "../tree/supervision/processes.js";
+import { exitStateOf, processFingerprint } from "../../src/processes/exit-proof.js";
+import { startPgBouncer } from "../support/servers/pgbouncer.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
+import { isRunning, runProgram } from "../processes/processes.js";
 import { watchdogOf } from "../support/watchdog.js";
 
 function ownWith(fields: object): string {

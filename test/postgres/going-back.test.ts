@@ -15,7 +15,7 @@ import { type Commit, postgresState, sequential, type StoredRun, workflows } fro
 import { actor, COMMITTED } from "../actors/state/samples.js";
 import { forever, gate, logbook } from "../tree/node/kit.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 
 interface Server extends Postgres {
   readonly pool: Pool;

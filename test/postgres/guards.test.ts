@@ -1,7 +1,7 @@
 /** Late writes of a former holder, to a real PostgreSQL. */
 import { expect, test } from "vitest";
 import { GUARD_TABLE, guardTable, guardTransaction } from "../../src/services.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 test("a transaction of a former holder is refused; the latest one may write often", async () => {
   await using server = await startPostgres(await findPostgres());

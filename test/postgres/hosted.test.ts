@@ -8,7 +8,7 @@ import { isOutage, isTooManyConnections, toStateError } from "../../src/base/pos
 import { queryJson, type SqlPool } from "../../src/base/postgres/session.js";
 import { startShop, useShop } from "../app/shop.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 
 let one: Postgres;
 let other: Postgres;

@@ -6,7 +6,7 @@ import { actorKind, connectApp, startApp } from "../../src/app.js";
 import { decodeMessage, encodeMessage, markUnchecked, peekMessage } from "../../src/actors/shard/messages/messages.js";
 import { recorder } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 
 const order = actorKind(
   "order",

@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, startApp } from "../../src/app.js";
 import { Observer } from "../../src/operations/observe/observer.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const machine = createMachine({ context: ({ input }) => input as { zip: string | number } });
 const parcel = actorKind("parcel", machine, { index: ({ context }) => ({ zip: context.zip, land: "de" }) });

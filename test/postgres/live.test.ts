@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { startApp } from "../../src/app.js";
 import { charger, quiet, statesOf } from "../actors/live/kit.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const OPTIONS = { name: "grid", failoverMs: 5_000, logger: quiet };
 

@@ -13,8 +13,8 @@ import { postgresLog, type PostgresLog, type PostgresLogOptions } from "../../sr
 import { isOutage, toStateError } from "../../src/base/postgres/errors.js";
 import { describeLog } from "../log/conformance.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
 
 let programs: string;
 let server: Postgres;

@@ -6,7 +6,7 @@ import { type InboxAnswer, InboxPoll } from "../../src/base/postgres/inbox-poll.
 import { migrate } from "../../src/base/postgres/migrations.js";
 import { counter, double, startShop } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 import { countedPool } from "./counted-pool.js";
 import { approval } from "./till.js";
 

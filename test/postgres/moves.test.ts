@@ -8,8 +8,8 @@ import { Connections } from "../../src/base/postgres/connections.js";
 import { PostgresTransport } from "../../src/tree/transport/postgres/postgres-transport.js";
 import { recorder } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
 import { countedPool } from "./counted-pool.js";
 
 const BEAT_MS = 20;

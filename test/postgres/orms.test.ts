@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { beforeAll, expect, it } from "vitest";
 import type { App } from "../../src/app.js";
 import type { SqlSession } from "../../src/workflows.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 import { salesUpTo, sold, startTills, till } from "./till.js";
 
 interface Library {

@@ -8,7 +8,7 @@ import { postgresBacklog } from "../../src/postgres.js";
 import { partsOf, type TableChange } from "../../src/tasks/backlog/table.js";
 import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const NO_CHANGE: TableChange = { flushed: 0, rows: [], receipts: [], records: [], absent: [], deleted: [] };
 

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { singletonsRunningNowhere } from "../../src/operations/observe/words.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 test("a singleton moves, and its alias follows, under a root that does not declare it", async () => {
   await using postgres = await startPostgres(await findPostgres());

@@ -5,8 +5,8 @@ import { actorKind, type App, operation, sendToRoom, startApp, task } from "../.
 import { quiet } from "../actors/live/kit.js";
 import { enter, idsIn, member, say } from "../actors/live/rooms-kit.js";
 import { eventually } from "../support/eventually.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
-import { runtimeOf } from "../../src/tree/node/runtime-of.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
+import { runtimeOf } from "../../src/node-api/runtime-of.js";
 
 const report = task("report", operation<null, null>());
 const lobbyOf = (app: App) => app.live.of(member).room("lobby");

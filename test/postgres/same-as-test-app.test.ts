@@ -21,7 +21,7 @@ import {
 import type { SqlSession } from "../../src/base/postgres/session.js";
 import { testApp } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { optionsOf, SCENARIOS, underTestApp } from "../testing/scenarios/all.js";
 import { LONG_UNIT_MS, type Observer, type Scenario, SHORT_UNIT_MS } from "../testing/scenarios/scenario.js";
 

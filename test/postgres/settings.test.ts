@@ -7,7 +7,7 @@ import { codeOf } from "../../src/base/mishaps.js";
 import { toStateError } from "../../src/base/postgres/errors.js";
 import { guardTable, guardTransaction } from "../../src/coordination/guards/postgres.js";
 import { parallel, postgresState, type PostgresStateOptions, sequential, workflows } from "../../src/workflows.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 let connectionString: string;
 let admin: Pool;

@@ -10,7 +10,7 @@ import { connectActors } from "../../src/browser.js";
 import { actorGateway, expose } from "../../src/gateway.js";
 import { testApp } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { gate } from "../tree/node/kit.js";
 
 let postgres: Awaited<ReturnType<typeof startPostgres>>;

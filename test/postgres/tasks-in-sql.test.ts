@@ -4,12 +4,12 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { type AppOptions, connectApp, operation, startApp, task } from "../../src/app.js";
 import { postgresBacklog } from "../../src/tasks/backlog/postgres-backlog.js";
 import { type TaskOptions, toWish } from "../../src/tasks/task-options.js";
-import { encodePayload } from "../../src/tree/protocol/payload.js";
+import { encodePayload } from "../../src/tree/protocol/payloads/payload.js";
 import { sectionOf } from "../support/manual.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { startPgBouncer } from "../support/pgbouncer.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
-import { queryOnce } from "../support/postgres-replica.js";
+import { startPgBouncer } from "../support/servers/pgbouncer.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
+import { queryOnce } from "../support/servers/postgres-replica.js";
 
 const PATIENT = { timeout: PATIENCE_MS };
 

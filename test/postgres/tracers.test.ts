@@ -9,11 +9,11 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, expect, it } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
-import { whyNoHosts, withOnlyLoopback } from "../support/hosts.js";
+import { whyNoHosts, withOnlyLoopback } from "../support/servers/hosts.js";
 import { sectionOf } from "../support/manual.js";
 import { needsHosts } from "../support/needs-hosts.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 interface Report {
   /** `cause` is the id of the parent, or else of the linked span. */

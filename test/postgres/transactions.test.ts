@@ -10,7 +10,7 @@ import { postgresBacklog } from "../../src/postgres.js";
 import { partsOf } from "../../src/tasks/backlog/table.js";
 import { SkippingClock } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
-import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 import { approval, salesUpTo, sold, startTills, till } from "./till.js";
 
 const { logger, warnings } = recorder();

@@ -6,7 +6,7 @@ import { Client, Pool } from "pg";
 import { expect, onTestFinished, test } from "vitest";
 import { startApp } from "../../src/app.js";
 import { untraced } from "../../src/base/untraced.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const exporter = new InMemorySpanExporter();
 new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();

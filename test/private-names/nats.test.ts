@@ -6,8 +6,8 @@ import { propertyOf } from "../../src/base/mishaps.js";
 import { lastErrorOf, pendingPong, restoreListedServers } from "../../src/tree/transport/nats-client.js";
 import { NatsDialer } from "../../src/tree/transport/nats-dialer.js";
 import { CLIENT_VERSIONS } from "../nats/client-versions.js";
-import { startNatsServer } from "../support/nats-server.js";
-import { startTcpProxy } from "../support/tcp-proxy.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
+import { startTcpProxy } from "../support/servers/tcp-proxy.js";
 
 const server = await startNatsServer({ config: "max_subscriptions: 1" });
 afterAll(() => server.stop());

@@ -3,7 +3,7 @@ import { Socket } from "node:net";
 import { Pool, type PoolConfig } from "pg";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { newestWaiterOf, onLogin, pgClientOf, pgClientsOf } from "../../src/base/postgres/pg-internals.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
 const postgres = await startPostgres(await findPostgres());
 const { connectionString } = postgres;

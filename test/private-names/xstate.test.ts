@@ -3,8 +3,8 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import * as installed from "xstate";
 import type { AnyActor, AnyActorLogic, AnyActorScope, InspectionEvent } from "xstate";
 import * as oldest from "xstate-oldest";
-import { lendParent } from "../../src/tree/statechart/lent-parent.js";
-import { standInForRemoved } from "../../src/tree/statechart/removed-children.js";
+import { lendParent } from "../../src/statechart/guards/lent-parent.js";
+import { standInForRemoved } from "../../src/statechart/guards/removed-children.js";
 
 const ignore = (): void => {};
 

@@ -11,7 +11,7 @@ import { MUTATIONS } from "./mutations/run-mutations.js";
 import { APP_MUTATIONS } from "../chaos/app/mutations.js";
 import { TREE_MUTATIONS } from "../chaos/mutations.js";
 import { AGREEMENT_MUTATIONS } from "../coordination/simulation/mutations/run-mutation.js";
-import { LISTED_MUTATIONS } from "../tree/machine-node/listed-model/mutations.js";
+import { LISTED_MUTATIONS } from "../machine-nodes/listed-model/mutations.js";
 import { PEAK_MUTATIONS } from "./peaks/mutations.js";
 import { RELEASE_MUTATIONS } from "./releases/mutations.js";
 

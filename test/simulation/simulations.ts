@@ -2,7 +2,7 @@
 import { shrink } from "fractal-tree/testing";
 import { LIVE } from "../actors/live/simulation/simulation.js";
 import { ACTORS } from "../actors/simulation/simulation.js";
-import { POOLS } from "../tree/pools/simulation/simulation.js";
+import { POOLS } from "../pools/simulation/simulation.js";
 import { RAFT } from "../log/raft/simulation/simulation.js";
 import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../coordination/simulation/mutations/run-mutation.js";
 import { tellServices } from "../coordination/simulation/tell.js";

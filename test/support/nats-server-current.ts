@@ -1,6 +1,6 @@
 /** Unpacks the nats-server of a newer Debian suite (`NATS_SERVER_SUITE`, default: unstable), and prints its path. */
 import { join } from "node:path";
-import { unpack, unpackedPrograms } from "./debian-package.js";
+import { unpack, unpackedPrograms } from "./servers/debian-package.js";
 import { NATS_SERVER_PACKAGE } from "./required-programs.js";
 
 const suite = process.env["NATS_SERVER_SUITE"] || "unstable";

@@ -1,5 +1,5 @@
 import { TestRunner } from "vitest";
-import { whyNoHosts } from "./hosts.js";
+import { whyNoHosts } from "./servers/hosts.js";
 
 /** Skips the running test, with the reason, on a machine that cannot have test hosts. */
 export function needsHosts(): void {

@@ -1,7 +1,7 @@
 /** Vitest global setup: runs `initdb` once. Each server of the run gets a copy of its files, which is ten times as fast. */
 import { appendFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { initialize, serverFolder, TEMPLATE_VARIABLE } from "./postgres.js";
+import { initialize, serverFolder, TEMPLATE_VARIABLE } from "./servers/postgres.js";
 import { findProgram } from "./required-programs.js";
 
 export default function setup(): (() => void) | undefined {

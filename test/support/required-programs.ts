@@ -2,8 +2,8 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { type DebianPackage, unpack } from "./debian-package.js";
-import { allOnPath, isExecutable, onPath } from "./executables.js";
+import { type DebianPackage, unpack } from "./servers/debian-package.js";
+import { allOnPath, isExecutable, onPath } from "./servers/executables.js";
 import { IS_WINDOWS } from "./platform.js";
 
 interface Program {

@@ -32,21 +32,21 @@ const END_TO_END = files([
   "test/nats/app.test.ts",
   "test/package/{docs-tutorial,git-url,jest,nest,next,tarball,typed-sends,xstate-types}.test.ts",
   "test/postgres/{app,backlog,dead-replicas,orms,tracers}.test.ts",
-  "test/tree/supervision/recipes.test.ts",
+  "test/processes/recipes.test.ts",
   "test/web/gateway/page.test.ts",
 ]);
 
 /** Long runs under faults or load, and tours of the dashboard and the command line. */
 const EXHAUSTIVE = files([
-  "test/app/{children-outage,slow-folder}.test.ts",
+  "test/app/{children/children-outage,folders/slow-folder}.test.ts",
   "test/benchmarks/harness.test.ts",
   "test/cli/{actor-commands,compose,runbook}.test.ts",
-  "test/nats/{fuzz,jet-stream-{accounts,copies,damage,faults,split},raft-recovery,workflow-features}.test.ts",
+  "test/nats/{fuzz,storage/jet-stream-{accounts,copies,damage,faults,split},storage/raft-recovery,workflow-features}.test.ts",
   "test/nats/processes/{restarts,rolling,stalls}.test.ts",
   "test/nats/slow-linked-site.test.ts",
-  "test/operations/dashboard/{inspector,inspector-truth,live-actors,machines,nodes,overview,problems,programs,services}.test.ts",
+  "test/operations/dashboard/{inspector/inspector,inspector/inspector-truth,live-actors,machines,nodes,overview,problems,programs,services}.test.ts",
   "test/package/required-programs.test.ts",
-  "test/postgres/{cached-statements,idle,long-snapshot,same-as-test-app}.test.ts",
+  "test/postgres/{connections/cached-statements,connections/idle,long-snapshot,same-as-test-app}.test.ts",
   "test/simulation/releases/many-seeds.test.ts",
   "test/simulation/routes/capacity.test.ts",
   "test/tree/fuzz/floods.test.ts",
@@ -72,13 +72,13 @@ export const ON_CURRENT_NATS = without(files(["test/nats/**/*.test.ts", "test/cl
 /** `npm test` runs these with the oldest supported XState as well as with the current one. */
 export const QUICK_ON_OLDEST_XSTATE = [
   "test/package/xstate-in-use.test.ts",
-  "test/tree/machine-node/throwing-starts.test.ts",
+  "test/machine-nodes/throwing-starts.test.ts",
 ];
 
 /** The tests of users' machines, of all three kinds. `npm run test:release` runs them with the oldest supported XState. */
 export const ON_OLDEST_XSTATE = without(
   files([
-    "test/{actors,testing,tree/machine-node}/**/*.test.ts",
+    "test/{actors,testing,machine-nodes}/**/*.test.ts",
     "test/tree/node/node-actor.test.ts",
     ...QUICK_ON_OLDEST_XSTATE,
   ]),
@@ -92,8 +92,8 @@ export const SAMPLED = [
   "test/machines/workstreams/properties.test.ts",
   "test/schedules/simulation.test.ts",
   "test/tree/fuzz/hostile-input.test.ts",
-  "test/tree/machine-node/differential.test.ts",
-  "test/tree/node/detection.test.ts",
+  "test/machine-nodes/differential.test.ts",
+  "test/tree/node/heartbeats/detection.test.ts",
   "test/tree/node/generated-paths.test.ts",
 ];
 
@@ -102,14 +102,14 @@ export const SAMPLES = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", GENERATED_PATHS: "
 /** Tests that run processes, servers or connections, or replace the process's timers. */
 const WITH_PROCESSES = files([
   "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
-  "test/app/{children-outage,default-log,folder-restart,killed-asks,singleton-processes}.test.ts",
+  "test/app/{children/children-outage,default-log,folders/folder-restart,killed-asks,singletons/singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{gate-summary,pino,required-programs,site}.test.ts",
   "test/private-names/{nats,pg,vitest}.test.ts",
-  "test/tree/supervision/{executable,interrupted-waits,orphans,program-*,repeated-signals}.test.ts",
+  "test/processes/{executable,interrupted-waits,orphans,program-*,repeated-signals}.test.ts",
   "test/tree/protocol/without-native-part.test.ts",
-  "test/tree/supervision/{last-lines,separate-*}.test.ts",
-  "test/tree/node/server-handover.test.ts",
+  "test/processes/{last-lines,separate-*}.test.ts",
+  "test/nodes/server-handover.test.ts",
   "test/operations/telemetry/traces.test.ts",
   "test/tasks/late-result.test.ts",
   "test/base/time/{batch,long-timers,timing-wheel}.test.ts",
@@ -124,7 +124,7 @@ export const GATE = without(ALL, RELEASE, MUTATIONS);
 const QUICK_SECONDS = 1;
 
 /** Users' machines are the library's main use, so `npm test` runs all their tests, however slow. */
-const CENTRAL = /^test\/tree\/machine-node\//;
+const CENTRAL = /^test\/machine-nodes\//;
 
 /** The folders that make room for the central tests, by a lower limit. */
 const PERIPHERAL = /^test\/(?:cli|compat|coordination|log|operations|postgres|root|workflows|workstreams)\//;

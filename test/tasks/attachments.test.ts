@@ -1,11 +1,11 @@
 /** Large inputs and results travel with their messages, within the flow window and outside the log. */
 import { afterEach, expect, test, vi } from "vitest";
-import { omittedFrom } from "../../machines/tasks/omitted-values.js";
+import { omittedFrom } from "../../machines/tasks/reading/omitted-values.js";
 import { Reads } from "../../src/coordination/client/reads.js";
 import { createNode, type Node } from "../../src/index.js";
 import { type RunningTask, tasks } from "../../src/services.js";
 import { bodyBytes, isLeadingPart, isPart } from "../../src/tree/protocol/parts.js";
-import { encodePayload } from "../../src/tree/protocol/payload.js";
+import { encodePayload } from "../../src/tree/protocol/payloads/payload.js";
 import { ENGINES } from "../coordination/engines.js";
 import { hostedTree } from "../coordination/kit.js";
 import { slowLink } from "../coordination/simulation/slow-link.js";

@@ -4,7 +4,7 @@ import { assign, createMachine, sendParent } from "xstate";
 import { sendToNode } from "../../src/index.js";
 import { type NodeTestError, testNode } from "../../src/testing/index.js";
 import { type Failure, shortened } from "../../src/testing/machine-nodes/failing-path.js";
-import type { MachineRun } from "../../src/testing/machine-nodes/machine-run.js";
+import type { MachineRun } from "../../src/testing/machine-nodes/runs/machine-run.js";
 import { failureOf, RACES, tree } from "./generated-kit.js";
 
 /** A failure whose stack has no line of the user's. */

@@ -6,7 +6,7 @@ import { searchLateRounds } from "../../src/testing/machine-nodes/model/late-rou
 import { type RealStart, startWithRaces } from "../../src/testing/machine-nodes/model/real-start.js";
 import { Visits } from "../../src/testing/machine-nodes/model/visits.js";
 import { resolveSettings } from "../../src/testing/machine-nodes/options.js";
-import { RaceRounds } from "../../src/testing/machine-nodes/race-rounds.js";
+import { RaceRounds } from "../../src/testing/machine-nodes/races/race-rounds.js";
 import { failureOf } from "./generated-kit.js";
 import { ROUND_TREES, roundTest } from "./round-trees.js";
 

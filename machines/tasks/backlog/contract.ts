@@ -9,12 +9,12 @@
  *       only in an overflow, whose tasks keep one order because the root does not know their keys.
  */
 import type { Facts } from "../../state/log-machine.js";
-import type { TaskFailure } from "../descriptions.js";
+import type { TaskFailure } from "../reading/descriptions.js";
 import type { EndedCursor, Page, PageWish, TaskFilter, TaskRequest } from "../requests.js";
 import type { DeadRow, EndRow, TaskRow } from "../rows.js";
 import type { Position } from "../sequences.js";
 import type { TaskState } from "../task.js";
-import type { TaskTrend } from "../trend.js";
+import type { TaskTrend } from "../reading/trend.js";
 
 export interface BacklogLimits {
   readonly windowSize: number;

@@ -6,7 +6,7 @@
  * such a read. `backlog latest call` has a time before which no further task is placed, so that neither a late commit
  * nor another root's clock puts a task before one that the root has already accepted.
  */
-import { admit } from "../admission.js";
+import { admit } from "../limits/admission.js";
 import type { Board } from "../board.js";
 import type { TaskWish } from "../requests.js";
 import { isRate, type Task, type TaskRow } from "../rows.js";

@@ -3,7 +3,7 @@ import { isBefore } from "../../state/sorted-set.js";
 import { type Board, weigh } from "../board.js";
 import { addTask, startTask } from "../creation.js";
 import { endTask } from "../ends.js";
-import { findTask } from "../find-task.js";
+import { findTask } from "../reading/find-task.js";
 import { createLate } from "../late-arrivals.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { Position } from "../sequences.js";

@@ -4,9 +4,9 @@
  * `backlog lanes` has each lane by its number, `backlog names` leads from a name to the number, and `backlog due <type>`
  * lists a type's lanes of the sort `due`. `backlog group <group>` lists those of a group that have keys.
  */
-import { isKeyed } from "../admission.js";
+import { isKeyed } from "../limits/admission.js";
 import type { Board } from "../board.js";
-import { contendedLimitOf } from "../limit-lines.js";
+import { contendedLimitOf } from "../limits/limit-lines.js";
 import { matchesNeeds } from "../links/site-filter.js";
 import type { RateLimit, TaskFilter } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";

@@ -4,11 +4,11 @@
  * Such a task has the term `givenOptions`. Those in memory get their new terms before a worker registers, and those in
  * the backlog when their rows are read. A task that has started keeps its terms.
  */
-import { withdraw } from "../admission.js";
+import { withdraw } from "../limits/admission.js";
 import { type Board, weigh } from "../board.js";
 import { startTask, storedTermsOf } from "../creation.js";
 import type { TaskWish } from "../requests.js";
-import { countUnfinished } from "../reserve.js";
+import { countUnfinished } from "../limits/reserve.js";
 import { type TaskRow, toTask, toTaskRow } from "../rows.js";
 import { leaveSequence } from "../sequences.js";
 import { creationMsOf } from "./inbox-order.js";

@@ -4,8 +4,8 @@
  */
 import { pageFactorOf } from "../../state/page-factor.js";
 import type { Board } from "../board.js";
-import type { TaskSummary } from "../descriptions.js";
-import { summaryOf } from "../explaining.js";
+import type { TaskSummary } from "../reading/descriptions.js";
+import { summaryOf } from "../reading/explaining.js";
 import { LONG_PAGE_FACTOR, type Page, type RequestOf, type TaskAnswer } from "../requests.js";
 import type { ListedRecord, ListRead, StoredRow } from "./contract.js";
 import { matchingLanes } from "./lanes.js";

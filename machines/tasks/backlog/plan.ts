@@ -3,7 +3,7 @@
  * in batches: first with tasks that can pass their limits, and then with tasks that will wait at one. Every row that is
  * read from a due lane is admitted.
  */
-import { isKeyed } from "../admission.js";
+import { isKeyed } from "../limits/admission.js";
 import type { Board } from "../board.js";
 import { countFreeSlots } from "../crew.js";
 import type { Plan } from "./contract.js";

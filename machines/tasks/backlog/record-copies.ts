@@ -4,7 +4,7 @@ import { isLatestEnded } from "../coalescing.js";
 import { dueMsOf } from "../waits.js";
 import { holdOf } from "../holds.js";
 import { isGivenUp } from "../owners.js";
-import { removeEnded } from "../retention.js";
+import { removeEnded } from "../limits/retention.js";
 import { startedMsOf } from "../rows.js";
 import type { PendingRecords, RecordsRequest, TaskRecord } from "./contract.js";
 import { isDeleted, tombstonesOf } from "./records.js";

@@ -5,7 +5,7 @@
  * terms that the row has replaced.
  */
 import { type Board, weigh } from "../board.js";
-import { countUnfinished } from "../reserve.js";
+import { countUnfinished } from "../limits/reserve.js";
 import { type Retried, type Task, type TaskRow, toStand, toStandRow, toTask, toTaskRow } from "../rows.js";
 import { sequenceOf } from "../sequences.js";
 import type { LaneSort } from "./contract.js";

@@ -8,11 +8,11 @@
  * what that bound leaves free, so windows shrink before memory runs out. Tasks that cannot start get half the bound.
  * Tasks that can start keep a tenth of a window beyond it, up to half of `tasksMax`: an urgent line must not run empty.
  */
-import { isKeyed, usedAt } from "../admission.js";
+import { isKeyed, usedAt } from "../limits/admission.js";
 import type { Board } from "../board.js";
 import { isAnyAble } from "../crew.js";
-import { countAt, countInLine, type Gate, gateOf } from "../limit-lines.js";
-import { hasRoomFor, unfinishedOf } from "../reserve.js";
+import { countAt, countInLine, type Gate, gateOf } from "../limits/limit-lines.js";
+import { hasRoomFor, unfinishedOf } from "../limits/reserve.js";
 import { limitsOf, type Task } from "../rows.js";
 import { type DueState, shareNameOf, type Window } from "./window.js";
 

@@ -10,7 +10,7 @@
  */
 import { isBefore } from "../../state/sorted-set.js";
 import type { Board } from "../board.js";
-import { type Gate, gateOf } from "../limit-lines.js";
+import { type Gate, gateOf } from "../limits/limit-lines.js";
 import { limitsOf, type TaskRow, toTask } from "../rows.js";
 import { type Position, sequenceOf } from "../sequences.js";
 import { type LaneOrder, LANES, type StoredRow } from "./contract.js";

@@ -1,11 +1,11 @@
 /** Adds the tasks in the backlog and the evicted ones to what the root tells of its own. */
 import { Board } from "../board.js";
-import type { TaskDescription, TasksStats, TaskSummary } from "../descriptions.js";
-import { describeTask } from "../explaining.js";
+import type { TaskDescription, TasksStats, TaskSummary } from "../reading/descriptions.js";
+import { describeTask } from "../reading/explaining.js";
 import { awaitedLink } from "../links/outages.js";
-import { countQueues, firstOfEachGroup, listQueues } from "../lists.js";
+import { countQueues, firstOfEachGroup, listQueues } from "../reading/lists.js";
 import { ownerOf } from "../owners.js";
-import { findObstacle } from "../obstacles.js";
+import { findObstacle } from "../reading/obstacles.js";
 import type { RequestOf, TaskAnswer } from "../requests.js";
 import { type TaskRow, toStand, toTask } from "../rows.js";
 import { type LaneRead, NO_CREATOR, type StoredRow } from "./contract.js";

@@ -7,8 +7,8 @@
 import { allLanes, sampleOf } from "../backlog/lanes.js";
 import type { Board, Worker } from "../board.js";
 import { type Demand, isAble, isAnyAble } from "../crew.js";
-import type { LinkHealth } from "../descriptions.js";
-import { missingLabel, SITE_ONLY } from "../fitting.js";
+import type { LinkHealth } from "../reading/descriptions.js";
+import { missingLabel, SITE_ONLY } from "../limits/fitting.js";
 import { type StandRow, type Task, toStand } from "../rows.js";
 import { linkedRowOf, type LinkRow, LINKS, mayHaveCopy, OWN_LINKS } from "./tables.js";
 

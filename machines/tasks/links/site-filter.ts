@@ -1,5 +1,5 @@
 /** Lets a bulk call select the tasks that need exactly one site. */
-import type { Needs } from "../fitting.js";
+import type { Needs } from "../limits/fitting.js";
 import type { TaskFilter } from "../requests.js";
 
 export function siteFilter(site: string): TaskFilter {

@@ -7,9 +7,9 @@ import { propertyOf } from "../../base/mishaps.js";
 import { flag, known, positiveInteger, record } from "../../base/option-checks.js";
 import type { AllNames } from "../../base/option-names.js";
 import { currentStart } from "../../base/start-observer.js";
-import { encodePayload, type Payload, payloadBytes, toPayload } from "../../tree/protocol/payload.js";
-import type { MachineChart } from "../../tree/statechart/describe.js";
-import { fittingClaim } from "../../tree/statechart/sender-claims.js";
+import { encodePayload, type Payload, payloadBytes, toPayload } from "../../tree/protocol/payloads/payload.js";
+import type { MachineChart } from "../../statechart/describe.js";
+import { fittingClaim } from "../../statechart/sender-claims.js";
 import { checkCreation, type Creation } from "../kind/create-option.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
 import type { MachineMessage } from "../kind/messenger.js";
@@ -44,7 +44,7 @@ import type { Router } from "./calls/router.js";
 import { Chunks } from "./streams/stream-reader.js";
 import { untilAnswered, withinWait } from "./calls/waits.js";
 import type { Watches } from "./watches/watches.js";
-import { askFrom } from "../../tree/node/machine/asks/plain-ask.js";
+import { askFrom } from "../../machine-nodes/asks/plain-ask.js";
 import { isReply } from "../../tree/protocol/reply.js";
 
 /** What all handles of one kind on one node share. */

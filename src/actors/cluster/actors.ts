@@ -6,7 +6,7 @@ import { sleep } from "../../base/async/sleep.js";
 import { InvalidOptionError, NodeEndedError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { type KindListing, LIST_KINDS } from "../directory/protocol.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { known, list, positiveInteger, record } from "../../base/option-checks.js";
 import { onAbort } from "../../base/shared-listeners.js";
@@ -27,7 +27,7 @@ import { sendChunks } from "./streams/task-chunks.js";
 import type { ChunkDelivery } from "../../tasks/worker/chunk-sender.js";
 import { type ActorsInternals, INTERNALS } from "./subscription.js";
 import { Watches } from "./watches/watches.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 
 const byEndpoint = new WeakMap<Endpoint, Actors>();
 

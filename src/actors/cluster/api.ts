@@ -1,8 +1,8 @@
 /** The public types of `actors(node)`. */
 import type { AnyStateMachine } from "xstate";
 import type { WaitOptions } from "../../base/async/deadline.js";
-import type { MachineChart } from "../../tree/statechart/describe.js";
-import type { StateOf } from "../../tree/statechart/view.js";
+import type { MachineChart } from "../../statechart/describe.js";
+import type { StateOf } from "../../statechart/view.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../kind/actor-kind.js";
 import type { CreateOption } from "../kind/create-option.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
@@ -21,7 +21,7 @@ import type { ActorHistoryQuery } from "./history.js";
 import type { ActorHost, ActorHostOptions } from "./hosting/host.js";
 import type { ActorPostOptions } from "./posts/post.js";
 import type { ActorCount, ListedActor } from "./queries.js";
-import type { AnswerTo, QuestionIn } from "../../tree/statechart/ask-types.js";
+import type { AnswerTo, QuestionIn } from "../../statechart/ask-types.js";
 
 type Question<Machine extends AnyStateMachine> = QuestionIn<ActorEvent<Machine>>;
 type Answer<Machine extends AnyStateMachine, Asked> = AnswerTo<ActorEvent<Machine>, Asked["type" & keyof Asked]>;

@@ -8,7 +8,7 @@ import type { WaitOptions } from "../../base/async/deadline.js";
 import { ActorError, InvalidOptionError } from "../../base/errors.js";
 import { known, positiveInteger, record } from "../../base/option-checks.js";
 import { isUint } from "../../tree/protocol/fields.js";
-import { encodePayload } from "../../tree/protocol/payload.js";
+import { encodePayload } from "../../tree/protocol/payloads/payload.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
 import type { StepSource } from "../kind/views.js";

@@ -1,6 +1,6 @@
 /** Attaches the directories to nodes. A root serves them even if its own process uses no actors. */
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { Forbidden } from "../../tree/node/routing/built-in-lane.js";
 import type { NodeFeature, NodeRuntime } from "../../tree/node/runtime.js";
 import { rootOf } from "../../tree/protocol/path.js";

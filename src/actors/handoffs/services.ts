@@ -1,6 +1,6 @@
 /** The services of a node that run the hand-offs of its actors. */
 import { WrongStateError } from "../../base/errors.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { heldTasksOf } from "../../tasks/tasks.js";
 import { heldRunsOf } from "../../workflows/workflows.js";
 import type { ActorKind } from "../kind/actor-kind.js";

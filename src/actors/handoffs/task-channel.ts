@@ -7,7 +7,7 @@ import type {
   TaskWish,
 } from "../../../machines/tasks/requests.js";
 import { RequestRefusedError, TaskFailedError } from "../../base/errors.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
 import type { Measured } from "../../tree/node/options/instruments.js";
 import type { HeldTasks } from "../../tasks/creator/held-tasks.js";

@@ -12,7 +12,7 @@ import { withDeadline } from "../../base/async/deadline.js";
 import { sleep } from "../../base/async/sleep.js";
 import { ExecutionError, WrongStateError } from "../../base/errors.js";
 import { awaitAsWork } from "../../base/time/manual-clock.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { toLiveError } from "../statechart/snapshot-codec.js";
 import type { DeclaredWorkflow } from "../../workflows/declarations/builder-types.js";
 import { outputOf, variablesOf } from "../../workflows/declarations/typed-runs.js";

@@ -1,6 +1,6 @@
 /** Lets a replay compute and check the messages of `sendToActor` and `enqueueTask`, which then need no permission to run. */
 import type { AnyEventObject, ExecutableActionObject } from "xstate";
-import type { MessageChecks } from "../../tree/crash/replay/replay-run.js";
+import type { MessageChecks } from "../../statechart/crash/replay/replay-run.js";
 import { checkEvent, checkId } from "../shard/checks.js";
 import { messageOfAction } from "../statechart/durable-logic.js";
 import type { OutgoingTask } from "./enqueue-action.js";

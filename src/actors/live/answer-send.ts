@@ -1,9 +1,9 @@
 /** Applies the items of one caller to a live actor of this replica. */
 import { isOperatorName } from "../../tree/protocol/machine-events.js";
-import { decodePayload } from "../../tree/protocol/payload.js";
-import { claimedSender } from "../../tree/statechart/sender-claims.js";
-import type { Sender } from "../../tree/statechart/step-marks.js";
-import type { MachineView } from "../../tree/statechart/view.js";
+import { decodePayload } from "../../tree/protocol/payloads/payload.js";
+import { claimedSender } from "../../statechart/sender-claims.js";
+import type { Sender } from "../../statechart/steps/step-marks.js";
+import type { MachineView } from "../../statechart/view.js";
 import { bytesOf, encodeOutcome, encodeView } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
 import { failed, type Result, type SendItem, type SendRequest } from "./messages.js";

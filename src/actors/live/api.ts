@@ -1,9 +1,9 @@
 /** The public types of live actors. */
 import type { AnyStateMachine, ContextFrom, EventFromLogic, InputFrom, SnapshotFrom } from "xstate";
 import type { WaitOptions } from "../../base/async/deadline.js";
-import type { MachineView, StateOf } from "../../tree/statechart/view.js";
+import type { MachineView, StateOf } from "../../statechart/view.js";
 import type { LiveKind } from "./live-kind.js";
-import type { AnswerTo, QuestionIn } from "../../tree/statechart/ask-types.js";
+import type { AnswerTo, QuestionIn } from "../../statechart/ask-types.js";
 
 type Question<Machine extends AnyStateMachine> = QuestionIn<EventFromLogic<Machine>>;
 type Answer<Machine extends AnyStateMachine, Asked> = AnswerTo<EventFromLogic<Machine>, Asked["type" & keyof Asked]>;

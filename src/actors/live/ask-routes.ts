@@ -1,8 +1,8 @@
 /** Carries questions and replies to live and durable actors, on the ways of `sendToActor`. */
-import { actorCode, type ActorReply, type ActorRoutes } from "../../tree/node/events/actor-routes.js";
+import { actorCode, type ActorReply, type ActorRoutes } from "../../events/actor-routes.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Endpoint } from "../../tree/node/node.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import type { Endpoint } from "../../node-api/node.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 import { pathBelow, splitTarget } from "../../tree/protocol/path.js";
 import type { Hindrance } from "../../tree/protocol/post.js";
 import { directoryOf } from "../directory/host-directory.js";

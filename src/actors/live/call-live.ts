@@ -2,10 +2,10 @@
 import { createHash } from "node:crypto";
 import { type AnyStateMachine, type EventFromLogic, fromPromise, type PromiseActorLogic } from "xstate";
 import { known, record } from "../../base/option-checks.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { detailsOf } from "../statechart/invocation.js";
-import { requireHost } from "../../tree/statechart/logic.js";
-import { actorNameOf } from "../../tree/statechart/sender-claims.js";
+import { requireHost } from "../../statechart/logic.js";
+import { actorNameOf } from "../../statechart/sender-claims.js";
 import type { InvocationAttempt } from "../kind/attempt.js";
 import { denialOf, messengerOf } from "../kind/messenger.js";
 import type { LiveAnswer } from "./api.js";

@@ -6,15 +6,15 @@ import { NodeEndedError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { delay } from "../../base/option-checks.js";
 import { onAbort } from "../../base/shared-listeners.js";
-import { CallWindow } from "../../tree/calls/call-window.js";
+import { CallWindow } from "../cluster/calls/call-window.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { inBackground, isTransient } from "../cluster/directory-client.js";
 import type { LiveCallOptions } from "./api.js";
 import { Locator, RebuildingError } from "./locator.js";
 import { liveError } from "./messages.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 
 /** An attempt may take twice as long as the replica's slowest lately, within these bounds. */
 const ATTEMPT_MIN_MS = 2_000;

@@ -2,10 +2,10 @@
 import { UnsupportedPayloadError } from "../../base/errors.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import { encodeKept } from "../../tree/protocol/payload.js";
-import { eventOutcome } from "../../tree/statechart/event-outcome.js";
-import { encodePlainView } from "../../tree/statechart/view-encoding.js";
-import type { MachineView } from "../../tree/statechart/view.js";
+import { encodeKept } from "../../tree/protocol/payloads/payload.js";
+import { eventOutcome } from "../../statechart/event-outcome.js";
+import { encodePlainView } from "../../statechart/view-encoding.js";
+import type { MachineView } from "../../statechart/view.js";
 import type { LiveActor } from "./live-actor.js";
 import { failed, liveError, type Result } from "./messages.js";
 

@@ -4,8 +4,8 @@
  */
 import { shortened, textOf } from "../../base/mishaps.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { OperatedNode } from "../../tree/node/operating/operated-node.js";
-import { type GivenUpActor, givenUpText } from "../../tree/protocol/given-up-actor.js";
+import type { OperatedNode } from "../../inspection/operating/operated-node.js";
+import { type GivenUpActor, givenUpText } from "../../inspection/given-up-actor.js";
 
 interface Unnoted {
   readonly latest: GivenUpActor;

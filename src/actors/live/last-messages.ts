@@ -1,7 +1,7 @@
 /** The messages of `sendToActor` that a node has in flight. They delay its end briefly, so that the last ones arrive. */
 import { atMost } from "../../base/async/sleep.js";
 import { addService } from "../../tree/node/core/services.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 
 /** How long they may delay a phase of the stop, in milliseconds. Each message delays only one phase. */
 const LAST_MESSAGES_MS = 2_000;

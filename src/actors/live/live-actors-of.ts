@@ -8,10 +8,10 @@ import { EventStream } from "../../base/event-stream.js";
 import { abortSignal, known, list, positiveInteger, record } from "../../base/option-checks.js";
 import type { AllNames } from "../../base/option-names.js";
 import { asLongWait, type WaitSubject } from "../../base/user-context.js";
-import type { Endpoint } from "../../tree/node/node.js";
-import { describeMachine } from "../../tree/statechart/describe.js";
-import { fittingClaim } from "../../tree/statechart/sender-claims.js";
-import { activeStates, isStateValue, wantedStates } from "../../tree/statechart/view.js";
+import type { Endpoint } from "../../node-api/node.js";
+import { describeMachine } from "../../statechart/describe.js";
+import { fittingClaim } from "../../statechart/sender-claims.js";
+import { activeStates, isStateValue, wantedStates } from "../../statechart/view.js";
 import { text } from "../cluster/filters.js";
 import type { MachineMessage } from "../kind/messenger.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
@@ -35,7 +35,7 @@ import type { LiveWatches } from "./live-watches.js";
 import { type Address, type LiveFilter, notFound, type Result, viewIn } from "./messages.js";
 import { countLive, listLive } from "./queries.js";
 import { RoomHandle, type RoomPort } from "./rooms/room-handle.js";
-import { askFrom } from "../../tree/node/machine/asks/plain-ask.js";
+import { askFrom } from "../../machine-nodes/asks/plain-ask.js";
 
 export interface KindPort extends RoomPort {
   readonly node: Endpoint;

@@ -8,8 +8,8 @@
 import { LinkedSet } from "../../base/linked-map.js";
 import { runDetached } from "../../base/async-context.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
-import { claimBytesOf } from "../../tree/statechart/sender-claims.js";
-import { senderOf } from "../../tree/statechart/step-marks.js";
+import { claimBytesOf } from "../../statechart/sender-claims.js";
+import { senderOf } from "../../statechart/steps/step-marks.js";
 import type { LiveRoute } from "../directory/live-protocol.js";
 import { answerItem, answerItems } from "./answer-send.js";
 import type { LiveCallOptions } from "./api.js";

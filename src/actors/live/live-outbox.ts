@@ -6,18 +6,18 @@ import type { AnyEventObject } from "xstate";
 import { runDetached } from "../../base/async-context.js";
 import { sleep } from "../../base/async/sleep.js";
 import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
-import { DroppedEvents } from "../../tree/node/events/dropped-events.js";
+import { DroppedEvents } from "../../events/dropped-events.js";
 import { typeOf } from "../../tree/protocol/post.js";
-import { copyOfEvent } from "../../tree/node/machine/events/event-copy.js";
-import type { Endpoint } from "../../tree/node/node.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { copyOfEvent } from "../../machine-nodes/events/event-copy.js";
+import type { Endpoint } from "../../node-api/node.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 import { routerOf } from "../cluster/actors.js";
 import { isTransient } from "../cluster/directory-client.js";
 import type { MachineMessage } from "../kind/messenger.js";
 import { LastMessages } from "./last-messages.js";
 import type { LiveSender } from "./live-senders.js";
-import { refuseQuestion } from "../../tree/node/events/refusals.js";
-import { isOnlyOfView } from "../../tree/node/machine/events/sending.js";
+import { refuseQuestion } from "../../events/refusals.js";
+import { isOnlyOfView } from "../../machine-nodes/events/sending.js";
 import { untilAbandoned } from "./waiting-question.js";
 
 /** For how long the root's word counts that no durable kind has a name, in milliseconds. */

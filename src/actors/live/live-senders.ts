@@ -2,7 +2,7 @@
  * How `sendToActor` reaches the live kinds that this process has declared. `liveKind` enters each kind here, so that a
  * program without live actors does not load their code.
  */
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { MachineMessage } from "../kind/messenger.js";
 
 export type LiveSender = (

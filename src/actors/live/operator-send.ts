@@ -1,8 +1,8 @@
 /** Sends an operator's event to a live actor. It needs no kind object, and makes one attempt, so the event is never doubled. */
 import { randomId } from "../../base/time/clock.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { operatorName } from "../../tree/protocol/machine-events.js";
-import type { EventOutcome } from "../../tree/statechart/event-outcome.js";
+import type { EventOutcome } from "../../statechart/event-outcome.js";
 import { checkEvent } from "../shard/checks.js";
 import { clientOf } from "./client.js";
 import { encodeArgument, roomBytesOf } from "./encoded-views.js";

@@ -1,12 +1,12 @@
 /** Chooses the way of a message for an actor that is not committed with a durable actor's step. */
 import type { AnyEventObject } from "xstate";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { machineProbes } from "../../tree/node/machine/machine-probes.js";
-import type { Endpoint } from "../../tree/node/node.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
-import { notePassedOn, surroundingsOf } from "../../tree/statechart/host.js";
-import { requireHost } from "../../tree/statechart/logic.js";
-import { actorNameOf } from "../../tree/statechart/sender-claims.js";
+import { machineProbes } from "../../machine-nodes/machine-probes.js";
+import type { Endpoint } from "../../node-api/node.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
+import { notePassedOn, surroundingsOf } from "../../statechart/host.js";
+import { requireHost } from "../../statechart/logic.js";
+import { actorNameOf } from "../../statechart/sender-claims.js";
 import { actorOperation } from "../directory/protocol.js";
 import { durableKindNames } from "../kind/declared-kinds.js";
 import { denialOf, type Messenger, type OutgoingMessage, replicaMessengerOf } from "../kind/messenger.js";

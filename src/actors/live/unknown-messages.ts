@@ -4,9 +4,9 @@
  */
 import { propertyOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/events/unknown-events.js";
-import { isMachine } from "../../tree/statechart/describe.js";
-import { surroundingsOf } from "../../tree/statechart/host.js";
+import { isUnknownEvent, logUnknownEvent } from "../../machine-nodes/events/unknown-events.js";
+import { isMachine } from "../../statechart/describe.js";
+import { surroundingsOf } from "../../statechart/host.js";
 import type { DeclaredKind } from "../kind/declared-kinds.js";
 
 /** `args` are those of the sending action. `kind` is undefined if this process does not declare it. */

@@ -1,6 +1,6 @@
 /** Ties a question that waits in memory for a live or durable actor to its ask. */
 import type { NodeCore } from "../../tree/node/core/core.js";
-import { openAsksOf } from "../../tree/node/events/open-asks.js";
+import { openAsksOf } from "../../events/open-asks.js";
 import { addressOf, replyToOf } from "../../tree/protocol/reply.js";
 
 /** Calls `send`, with a signal if the event is a question. If its ask is abandoned, the signal aborts and this resolves. */

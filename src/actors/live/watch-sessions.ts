@@ -4,7 +4,7 @@
  */
 import { LinkedSet } from "../../base/linked-map.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { MachineView } from "../../tree/statechart/view.js";
+import type { MachineView } from "../../statechart/view.js";
 import { AnswerLimit } from "./answer-limit.js";
 import { bytesOf, detachedResult, encodeView, roomBytesOf } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";

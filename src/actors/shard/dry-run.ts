@@ -7,7 +7,7 @@ import { alwaysStep } from "../statechart/new-always.js";
 import { decodeSnapshot } from "../statechart/snapshot-codec.js";
 import type { StoredSnapshot } from "../statechart/stored-snapshot.js";
 import { upgradeFindings } from "../statechart/upgrade-findings.js";
-import { statePath } from "../../tree/statechart/view.js";
+import { statePath } from "../../statechart/view.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import type { KindStore, StoredActor } from "../state/state.js";

@@ -9,7 +9,7 @@ import { unlessAborted } from "../../base/async/abort.js";
 import { ActorError } from "../../base/errors.js";
 import type { ChunkBatch } from "../../tasks/worker/chunk-sender.js";
 import type { Meta } from "../../tree/protocol/messages.js";
-import { eventProblem } from "../../tree/statechart/view.js";
+import { eventProblem } from "../../statechart/view.js";
 import type { ActorAnswer, ActorChange, ActorExplanation, ActorView } from "../kind/views.js";
 import { snapshotBytesMax } from "./residents/activation.js";
 import { unavailable } from "./calls.js";

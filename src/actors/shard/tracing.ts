@@ -6,7 +6,7 @@ import { isSnooze } from "../../tasks/worker/snooze.js";
 import type { Instruments, Measured } from "../../tree/node/options/instruments.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import type { InvocationReport } from "../statechart/invocation.js";
-import { innermostStates } from "../../tree/statechart/view.js";
+import { innermostStates } from "../../statechart/view.js";
 import type { ActorRecord } from "./steps/record.js";
 import type { Cause } from "./steps/steps.js";
 

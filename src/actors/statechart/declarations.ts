@@ -5,7 +5,7 @@
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
-import { withDescendants } from "../../tree/statechart/describe.js";
+import { withDescendants } from "../../statechart/describe.js";
 
 /** One call of `spawn`, or one `spawnChild` action. */
 export interface Spawn {

@@ -1,6 +1,6 @@
 /** Turns a chart back into an XState configuration without code, which is what Stately's inspector draws. */
-import type { MachineChart, StateDescription, TransitionDescription } from "../../tree/statechart/describe.js";
-import { statePath } from "../../tree/statechart/view.js";
+import type { MachineChart, StateDescription, TransitionDescription } from "../../statechart/describe.js";
+import { statePath } from "../../statechart/view.js";
 
 /** The result is JSON that `createMachine` accepts. Actions, guards and actors are only names. */
 export function inspectorDefinition(chart: MachineChart): object {

@@ -3,7 +3,7 @@
  * step is used again for as long as it describes the tree.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, StateValue } from "xstate";
-import type { Surround } from "../../tree/protocol/payload-encoder.js";
+import type { Surround } from "../../tree/protocol/payloads/payload-encoder.js";
 import type { Member } from "./durable-logic.js";
 import {
   type InvocationEntry,

@@ -1,6 +1,6 @@
 /** Reads a live tree into its stored form, and lists what a stored form waits for. */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode, Snapshot } from "xstate";
-import { isMachine } from "../../tree/statechart/describe.js";
+import { isMachine } from "../../statechart/describe.js";
 import { isOvertaken } from "./changed-delays.js";
 import { type Member, members } from "./durable-logic.js";
 import type { LiveTimer } from "./durable-timers.js";

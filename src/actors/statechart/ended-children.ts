@@ -6,13 +6,13 @@
  * so those are pruned late: by the rule of all machines (finished-children.ts), and when the snapshot needs the room.
  */
 import { type AnyActorRef, type AnyMachineSnapshot, matchesState, type StateValue } from "xstate";
-import { rememberRemoved } from "../../tree/statechart/child-id-patterns.js";
+import { rememberRemoved } from "../../statechart/guards/child-id-patterns.js";
 import {
   FINISHED_CHILDREN_KEPT,
   objectsHeldBy,
   surplusChildren,
   withoutChildren,
-} from "../../tree/statechart/finished-children.js";
+} from "../../statechart/guards/finished-children.js";
 import { aliases, type Member, members, trim } from "./durable-logic.js";
 import { isAttached, isInvoked, isRunning, statusOf } from "./durable-persist.js";
 import type { LiveTimer } from "./durable-timers.js";

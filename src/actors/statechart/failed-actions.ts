@@ -1,7 +1,7 @@
 /** Logs the error of a durable actor's action or listener, which fails no step. */
 import type { Logger } from "../../base/logging/logger.js";
 import { toError } from "../../base/mishaps.js";
-import { crashLine } from "../../tree/crash/crash-text.js";
+import { crashLine } from "../../tree/node/core/crash-text.js";
 
 export function logFailedAction(
   logger: Logger,

@@ -3,9 +3,9 @@
  * longer knows, and the actor then waits for ever.
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, StateValue } from "xstate";
-import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
+import { isMachine, withDescendants } from "../../statechart/describe.js";
 import type { Stored, StoredAfter, StoredChild } from "./stored-snapshot.js";
-import { isStateValue, statePath } from "../../tree/statechart/view.js";
+import { isStateValue, statePath } from "../../statechart/view.js";
 import { changedDelayOf } from "./changed-delays.js";
 
 const pathsByState = new WeakMap<AnyStateNode, string>();

@@ -1,7 +1,7 @@
 /** Completes a snapshot of plain XState with what XState does not persist: the timers, and which invocations have ended. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { textOf } from "../../base/mishaps.js";
-import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
+import { isMachine, withDescendants } from "../../statechart/describe.js";
 import { activeNodes, logicOf, misfitOf } from "./fit.js";
 import { InvalidSnapshot } from "./persisted-snapshot.js";
 import { ownCopy } from "../../base/own-copy.js";

@@ -12,14 +12,14 @@ import {
   type Snapshot,
 } from "xstate";
 import { toError } from "../../base/mishaps.js";
-import { type AbortCode, type AbortedPromise, abortPromise } from "../../tree/statechart/abort.js";
-import { withInvocationGuards } from "../../tree/statechart/guarded-invocation.js";
-import { guardInspectorsOf, guardListenersOf, type ListenerOwner } from "../../tree/statechart/guarded-listeners.js";
-import { surround } from "../../tree/statechart/host.js";
-import { asPlainData } from "../../tree/statechart/plain-context.js";
-import type { ListingSystem } from "../../tree/statechart/system-ids.js";
-import { OWNER } from "../../tree/statechart/system-owner.js";
-import { guardRelayOf, withType } from "../../tree/statechart/untyped-events.js";
+import { type AbortCode, type AbortedPromise, abortPromise } from "../../statechart/abort.js";
+import { withInvocationGuards } from "../../statechart/guards/guarded-invocation.js";
+import { guardInspectorsOf, guardListenersOf, type ListenerOwner } from "../../statechart/guards/guarded-listeners.js";
+import { surround } from "../../statechart/host.js";
+import { asPlainData } from "../../statechart/plain-context.js";
+import type { ListingSystem } from "../../statechart/guards/system-ids.js";
+import { OWNER } from "../../statechart/guards/system-owner.js";
+import { guardRelayOf, withType } from "../../statechart/guards/untyped-events.js";
 
 /** What is needed to start an invocation, as often as necessary. */
 export interface InvocationSpec {

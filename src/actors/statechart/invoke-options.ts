@@ -4,7 +4,7 @@
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
-import { isMachine } from "../../tree/statechart/describe.js";
+import { isMachine } from "../../statechart/describe.js";
 import { activeNodes } from "./fit.js";
 import { childLogic, isListedSource, type ListedActors, ownMisfitOf } from "./listed-actors.js";
 import type { Stored, StoredChild } from "./stored-snapshot.js";

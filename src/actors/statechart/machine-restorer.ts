@@ -8,9 +8,9 @@ import {
   isMachineSnapshot,
   type Snapshot,
 } from "xstate";
-import { copyAssignedConstants } from "../../tree/statechart/assigned-constants.js";
-import { catchAsyncSlips } from "../../tree/statechart/async-slips.js";
-import { isMachine } from "../../tree/statechart/describe.js";
+import { copyAssignedConstants } from "../../statechart/guards/assigned-constants.js";
+import { catchAsyncSlips } from "../../statechart/guards/async-slips.js";
+import { isMachine } from "../../statechart/describe.js";
 import { stateById } from "./fit.js";
 import { isListedSource, type ListedActors, listedLogic, ownMisfitOf } from "./listed-actors.js";
 import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";

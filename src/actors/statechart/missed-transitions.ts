@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { AnyEventObject, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { propertyOf, textOf } from "../../base/mishaps.js";
-import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
+import { isMachine, withDescendants } from "../../statechart/describe.js";
 import type { DurableActor } from "./durable-actor.js";
 import { isActive } from "./invoke-options.js";
 import { childLogic, type ListedActors } from "./listed-actors.js";

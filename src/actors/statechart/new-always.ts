@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { AnyStateMachine, AnyStateNode } from "xstate";
-import { isMachine } from "../../tree/statechart/describe.js";
+import { isMachine } from "../../statechart/describe.js";
 import type { DurableActor, StepInput } from "./durable-actor.js";
 import { activeNodes } from "./fit.js";
 import { isActive } from "./invoke-options.js";

@@ -7,8 +7,8 @@
  */
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
-import { copyLiteral } from "../../tree/statechart/copy-literal.js";
-import { isMachine } from "../../tree/statechart/describe.js";
+import { copyLiteral } from "../../statechart/guards/copy-literal.js";
+import { isMachine } from "../../statechart/describe.js";
 import { constantExpressionsIn } from "./constant-expressions.js";
 import { declarationsOf } from "./declarations.js";
 import { isActive } from "./invoke-options.js";

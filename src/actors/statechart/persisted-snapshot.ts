@@ -5,11 +5,11 @@
 import { propertyOf } from "../../base/mishaps.js";
 import { isPlainPrototype } from "../../base/realms.js";
 import { mapItems } from "../../base/sparse-arrays.js";
-import { copyWith } from "../../tree/statechart/plain-context.js";
+import { copyWith } from "../../statechart/plain-context.js";
 import { type ActorPath, encodeSnapshot, type StoredReference } from "./snapshot-codec.js";
 import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
 import { definedFields } from "./undefined-fields.js";
-import { isStateValue } from "../../tree/statechart/view.js";
+import { isStateValue } from "../../statechart/view.js";
 
 /** Says why a snapshot cannot be imported. */
 export class InvalidSnapshot extends Error {}

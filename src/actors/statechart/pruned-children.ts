@@ -3,8 +3,8 @@
  * machine that has removed one, every unknown id stands for a finished child, which ignores the event.
  */
 import type { AnyActorRef, AnyStateMachine } from "xstate";
-import { isPlausibleChild } from "../../tree/statechart/child-id-patterns.js";
-import { standInForRemoved } from "../../tree/statechart/removed-children.js";
+import { isPlausibleChild } from "../../statechart/guards/child-id-patterns.js";
+import { standInForRemoved } from "../../statechart/guards/removed-children.js";
 import type { Member } from "./durable-logic.js";
 import { toLiveSnapshot } from "./ended-children.js";
 import { endedReference } from "./references.js";

@@ -15,9 +15,9 @@ import { mapItems } from "../../base/sparse-arrays.js";
 import { aliases, Member, members, trim, trimmedOf } from "./durable-logic.js";
 import { findMember, optionsOf } from "./durable-persist.js";
 import { type AnySnapshot, Handle, type Listener } from "./handle.js";
-import { copyWith } from "../../tree/statechart/plain-context.js";
+import { copyWith } from "../../statechart/plain-context.js";
 import type { ActorPath } from "./snapshot-codec.js";
-import type { ListingSystem } from "../../tree/statechart/system-ids.js";
+import type { ListingSystem } from "../../statechart/guards/system-ids.js";
 
 /** Replaces the methods of a new actor through which the user's code sees it. */
 export function exposeActor(member: Member): void {

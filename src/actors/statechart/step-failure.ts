@@ -1,4 +1,4 @@
-import type { CrashCause } from "../../tree/statechart/crash-cause.js";
+import type { CrashCause } from "../../statechart/steps/crash-cause.js";
 
 /** Why a step of a durable actor was given up. Nothing of such a step is kept. */
 export class StepFailure extends Error {

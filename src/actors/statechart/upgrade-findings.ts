@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { declarationsOf, type Spawn } from "./declarations.js";
-import { describeMachine, hasTransitionFor, isMachine } from "../../tree/statechart/describe.js";
+import { describeMachine, hasTransitionFor, isMachine } from "../../statechart/describe.js";
 import type { DurableActor } from "./durable-actor.js";
 import { activeNodes } from "./fit.js";
 import { isActive } from "./invoke-options.js";

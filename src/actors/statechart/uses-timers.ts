@@ -1,6 +1,6 @@
 /** Finds out whether a machine sets timers, as far as its declaration shows. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
-import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
+import { isMachine, withDescendants } from "../../statechart/describe.js";
 
 /** Whether the machine, or one that it may invoke or spawn, has an `after` or a delayed `raise` or `sendTo`. */
 export function usesTimers(machine: AnyStateMachine, seen: Set<AnyStateMachine> = new Set()): boolean {

@@ -2,7 +2,7 @@
 import { resolveOptions as resolveHostOptions } from "../../actors/cluster/hosting/host.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { memoryLog } from "../../log/memory-log.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { callable, record } from "../../base/option-checks.js";
 import type { WorkflowStarter } from "../../schedules/runs.js";
 import { scheduleName, type ScheduleOptions, toSpec } from "../../schedules/schedule-options.js";
@@ -14,7 +14,7 @@ import { checkName } from "../../workflows/definition/json.js";
 import { resolveOptions as resolveWorkflowOptions } from "../../workflows/orchestration/options.js";
 import { createMember, createRoot } from "./nodes.js";
 import { type ResolvedAppOptions, workOptionsOf } from "../options/options.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 
 /** @throws InvalidOptionError, InvalidPathError, DependencyError */
 export async function checkParts(options: ResolvedAppOptions): Promise<void> {

@@ -2,15 +2,15 @@
 import { unlessAborted } from "../../base/async/abort.js";
 import { ChildExistsError, InvalidOptionError } from "../../base/errors.js";
 import { record } from "../../base/option-checks.js";
-import { createNode } from "../../tree/node/create-node.js";
-import { type AllNodeOptions, withoutMachines } from "../../tree/node/machine/children.js";
-import type { MachineNodeOptions } from "../../tree/node/machine/options.js";
-import type { Node } from "../../tree/node/node.js";
+import { createNode } from "../../nodes/create-node.js";
+import { type AllNodeOptions, withoutMachines } from "../../machine-nodes/children.js";
+import type { MachineNodeOptions } from "../../node-api/machine-options.js";
+import type { Node } from "../../node-api/node.js";
 import { OF_REPLICA } from "../../tree/node/options/child-options.js";
 import type { NodeOptions } from "../../tree/node/options/options.js";
 import { resolveNodeOptions } from "../../tree/node/options/resolve-options.js";
 import type { ResolvedAppOptions } from "../options/options.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 
 type ChildOptions = Pick<MachineNodeOptions, "children" | "supervision"> & Pick<NodeOptions, "thresholds">;
 

@@ -1,8 +1,8 @@
 /** Gives a new root to the option `parts.root.extend`, through which an application reaches the nodes below its root. */
 import { InvalidOptionError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
-import type { Node } from "../../tree/node/node.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import type { Node } from "../../node-api/node.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 
 const OPTION = "parts.root.extend";

@@ -6,7 +6,7 @@ import { sleep } from "../../base/async/sleep.js";
 import { abandonedHandlersOf } from "../../tree/node/core/abandoned-handlers.js";
 import { addService } from "../../tree/node/core/services.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { ownSlotsOf, withOwnSlots } from "../../tasks/worker/own-slots.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { timeoutsOf } from "../options/timeouts.js";

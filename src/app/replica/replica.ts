@@ -15,7 +15,7 @@ import { WaitTimeoutError } from "../../base/errors.js";
 import { codeOf, textOf, toError } from "../../base/mishaps.js";
 import { runForStart, type StartObserver } from "../../base/start-observer.js";
 import { addService } from "../../tree/node/core/services.js";
-import type { Node, StopOptions } from "../../tree/node/node.js";
+import type { Node, StopOptions } from "../../node-api/node.js";
 import type { Health } from "../../tree/node/obstacles.js";
 import { singletonElections } from "../../coordination/elections/singleton-elections.js";
 import { type Locks, locks } from "../../coordination/locks/locks.js";
@@ -46,7 +46,7 @@ import { untilReachable } from "../storage/waiting.js";
 import { shareWithRoot, watchDeaths, suspicionOf } from "../succession/watch-deaths.js";
 import type { AppStorage } from "../storage/app-storage.js";
 import type { ReplicaContext } from "../../tree/node/core/replica-context.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 import { connectAsks } from "../../actors/live/ask-routes.js";
 
 type ChildrenOfApp = Extract<ResolvedAppOptions["children"], (app: App) => unknown>;

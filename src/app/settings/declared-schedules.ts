@@ -1,6 +1,6 @@
 /** Declares an application's schedules. */
 import { unlessAborted } from "../../base/async/abort.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { ScheduleOptions } from "../../schedules/schedule-options.js";
 import { declarationOf } from "../../schedules/schedules.js";
 import type { ResolvedAppOptions } from "../options/options.js";

@@ -21,7 +21,7 @@ import {
 import type { ActorKind } from "../../actors/kind/actor-kind.js";
 import { unlessAborted } from "../../base/async/abort.js";
 import { codeOf } from "../../base/mishaps.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { clientOf, type ServiceClient } from "../../coordination/client/client.js";
 import type { UsedLease } from "../../coordination/client/used-lease.js";
 import type { HostStatus } from "../../coordination/host/host-contract.js";

@@ -3,7 +3,7 @@ import { describeDisagreement } from "../../../machines/settings/health.js";
 import type { SettingValues } from "../../../machines/settings/requests.js";
 import { isSameData, textOfData } from "../../../machines/state/plain-data.js";
 import { textOf, toError } from "../../base/mishaps.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { settingsHealth } from "../../coordination/client/job-health.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { usesSetting } from "./setting-values.js";

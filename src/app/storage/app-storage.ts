@@ -5,7 +5,7 @@ import type { Log } from "../../log/log.js";
 import type { FolderLockKind } from "../../root/restart.js";
 import type { TaskBacklog } from "../../tasks/backlog/table.js";
 import type { Suspect } from "../../tree/node/core/death-evidence.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import type { StateManager } from "../../workflows/state/state-manager.js";
 import type { RootVotes } from "../succession/root-votes.js";

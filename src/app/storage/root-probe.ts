@@ -14,7 +14,7 @@ import { ignoring } from "../../base/mishaps.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { hostStatus } from "../../coordination/client/host-status.js";
 import type { HostStatus } from "../../coordination/host/host-contract.js";
-import { type Client, createClient } from "../../tree/node/client.js";
+import { type Client, createClient } from "../../nodes/client.js";
 import { clientsPath } from "../../tree/protocol/client-path.js";
 import { lastToken } from "../../tree/protocol/path.js";
 import { downSubject, upSubject } from "../../tree/protocol/subjects.js";

@@ -4,7 +4,7 @@
  */
 import type { Database } from "../../base/postgres/database.js";
 import type { Suspect } from "../../tree/node/core/death-evidence.js";
-import { exitStateOf } from "../../tree/supervision/exit-proof.js";
+import { exitStateOf } from "../../processes/exit-proof.js";
 
 export interface ReplicaRow extends Omit<Suspect, "evidence"> {
   readonly fingerprint: string | null;

@@ -8,7 +8,7 @@ import { whenAborted } from "../../base/async/abort.js";
 import { sleep } from "../../base/async/sleep.js";
 import { StateManagerError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import type { LagMonitor } from "./lag-monitor.js";
 import type { Lifecycle } from "../replica/lifecycle.js";

@@ -8,13 +8,13 @@
  *      rest must neither stay ready nor take their shards. In an outage of the storage alone, the root stays.
  *      Such a root may keep trying other servers, so a lost connection pauses its count and does not restart it.
  */
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { replicaLinksOf } from "../replica/nodes.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import type { RootVotes } from "./root-votes.js";
 import { timeoutsOf } from "../options/timeouts.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 
 export interface Resignation {
   /** Completes "it resigns, because". */

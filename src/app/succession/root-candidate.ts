@@ -1,7 +1,7 @@
 /** A candidate for the root: it stands by, leads, and stands by again when another process has taken over. */
 import { sleep } from "../../base/async/sleep.js";
 import { withCode } from "../../base/mishaps.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { onAbort } from "../../base/shared-listeners.js";
 
 export interface RootCandidatePort {

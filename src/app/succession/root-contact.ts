@@ -9,14 +9,14 @@
  */
 import { sleep } from "../../base/async/sleep.js";
 import { addServiceToCore } from "../../tree/node/core/services.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import type { Channel } from "../../tree/session/channel.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import type { AppStorage } from "../storage/app-storage.js";
 import type { RootVotes } from "./root-votes.js";
 import { timeoutsOf } from "../options/timeouts.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 
 /** A majority may need this many `failoverMs` for a new root. A sooner move could take one of them to the split server. */
 const MOVE_AFTER_FAILOVERS = 3;

@@ -5,10 +5,10 @@
  */
 import type { Timer } from "../../base/time/clock.js";
 import { formerRootOf } from "../../tree/node/core/death-evidence.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { timeoutsOf } from "../options/timeouts.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 
 /** Slow commits are reported again after this many times `failoverMs` without one. */
 const QUIET_FAILOVERS = 6;

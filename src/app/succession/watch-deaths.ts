@@ -1,14 +1,14 @@
 /** Connects the evidence of other replicas' deaths to this replica's storage, election and workflow runs. */
 import { codeOf } from "../../base/mishaps.js";
 import { DeathEvidence } from "../../tree/node/core/death-evidence.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
 import type { StateManager } from "../../workflows/state/state-manager.js";
 import type { AppStorage } from "../storage/app-storage.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { replicaContract, type Succession } from "./succession.js";
 import { timeoutsOf } from "../options/timeouts.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 
 /** Served by the root. */
 const suspectsContract = contract("ft-suspects", 1, { look: operation<null, void>() });

@@ -8,7 +8,7 @@ import {
   memoryTransport,
   type Transport,
 } from "../../index.js";
-import { healthHandlerOf } from "../../tree/node/health.js";
+import { healthHandlerOf } from "../../nodes/health.js";
 import { textOf, toError } from "../../base/mishaps.js";
 import { connectNats, jetStreamLog } from "../../nats.js";
 import { prometheusMetrics } from "../../prometheus.js";

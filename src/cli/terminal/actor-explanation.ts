@@ -4,7 +4,7 @@ import { textOf } from "../../base/mishaps.js";
 import type { Explanation } from "../../operations/observe/explanations.js";
 import type { Read } from "../../operations/observe/model.js";
 import { counted } from "../../operations/observe/words.js";
-import { ignoredNote } from "../../operations/observe/actor-summary.js";
+import { ignoredNote } from "../../operations/observe/actors/actor-summary.js";
 import { commandText, withCommands } from "./advice.js";
 import { read, timeOf } from "./list-page.js";
 import { historyLines, inState, thrownAtLines } from "./machine-text.js";

@@ -4,7 +4,7 @@ import { codeOf } from "../../base/mishaps.js";
 import { briefly } from "../../operations/observe/in-time.js";
 import type { Read } from "../../operations/observe/model.js";
 import { findAlias } from "../../operations/observe/singleton-alias.js";
-import { MACHINE_DETAIL } from "../../tree/node/machine/views/operations.js";
+import { MACHINE_DETAIL } from "../../machine-nodes/views/operations.js";
 import { atNodeOrAlias } from "./aliases.js";
 import { read } from "./list-page.js";
 import { machineLines } from "./machine-text.js";

@@ -2,7 +2,7 @@
 import { mapped } from "../../operations/observe/lists.js";
 import type { Read } from "../../operations/observe/model.js";
 import { LIMIT_MAX as limit } from "../../operations/observe/params.js";
-import type { Span } from "../../operations/observe/run-history.js";
+import type { Span } from "../../operations/observe/runs/run-history.js";
 import { countsText, isWait } from "../../operations/observe/words.js";
 import { RUN_COLUMNS } from "./columns.js";
 import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";

@@ -5,7 +5,7 @@ import { CommandError, InvalidOptionError, InvalidPathError, WaitTimeoutError } 
 import { type Client, createClient } from "../../index.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { redactErrorData } from "../../operations/observe/redaction.js";
-import { declineDirectRoutes } from "../../tree/node/direct/offers.js";
+import { declineDirectRoutes } from "../../pools/direct/offers.js";
 import { Observer } from "../../operations/observe/observer.js";
 import { UnknownOutcomeError } from "../../operations/observe/unknown-outcome.js";
 import { assertPath, rootOf } from "../../tree/protocol/path.js";

@@ -9,7 +9,7 @@ import type {
 } from "../../../machines/barriers/requests.js";
 import { BarrierBrokenError, WrongStateError } from "../../base/errors.js";
 import { known } from "../../base/option-checks.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { answerOf } from "../client/answers.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS, waitOf } from "../client/client.js";

@@ -11,7 +11,7 @@ import { NotHostedError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { addService } from "../../tree/node/core/services.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { RequestOptions } from "../../tree/node/options/calls.js";
 import type { Callable, Given } from "../../tree/node/options/operation.js";
 import { askOwnHost } from "../host/own-host.js";

@@ -1,5 +1,5 @@
 /** Which process hosts the services, and how far its log is. */
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { HostStatus } from "../host/host-contract.js";
 import type { HostWaitOptions } from "./client.js";
 import { perHost, type ServiceOptions } from "./per-host.js";

@@ -1,8 +1,8 @@
 /** Reads the health of a host's task queue, schedules and settings, for metrics and for `doctor`. */
 import { SCHEDULES, type SchedulesHealth } from "../../../machines/schedules/requests.js";
 import { SETTINGS, type SettingsHealth } from "../../../machines/settings/requests.js";
-import type { TasksHealth } from "../../../machines/tasks/descriptions.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { TasksHealth } from "../../../machines/tasks/reading/descriptions.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { clientOf } from "./client.js";
 
 export function tasksHealth(node: Endpoint, at?: string): Promise<TasksHealth> {

@@ -2,7 +2,7 @@
 import type { LogMachine } from "../../../machines/state/log-machine.js";
 import { callListener, surface } from "../../base/mishaps.js";
 import { callable } from "../../base/option-checks.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { answerOf } from "./answers.js";
 import { clientOf, type HostWaitOptions, type ServiceClient, waitOf } from "./client.js";
 import type { UsedLease } from "./used-lease.js";

@@ -3,7 +3,7 @@
  * on a slow link a long page would hold up the lease's renewals. So pages grow only while they arrive quickly.
  */
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { Clock } from "../../base/time/clock.js";
 
 /** A page that is faster than this doubles the next one, and a page that is slower than twice this halves it. */

@@ -1,5 +1,5 @@
 /** One object of a service for each node and host. */
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { known } from "../../base/option-checks.js";
 import { assertPath } from "../../tree/protocol/path.js";
 import { clientOf, type ServiceClient } from "./client.js";

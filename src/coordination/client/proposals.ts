@@ -12,7 +12,7 @@ import type { Settlers } from "../../base/async/settlers.js";
 import type { Clock } from "../../base/time/clock.js";
 import { Registry } from "../../tree/calls/registry.js";
 import { whenAborted } from "../../base/async/abort.js";
-import { encodePayload } from "../../tree/protocol/payload.js";
+import { encodePayload } from "../../tree/protocol/payloads/payload.js";
 import type { Asked, Outcome, Proposal } from "../host/host-contract.js";
 import type { FlowWindow, Permit } from "./flow-window.js";
 import { OUTCOMES_PER_TURN, OutcomePacer } from "./outcome-pacer.js";

@@ -7,7 +7,7 @@
  */
 import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { codeOf } from "../../base/mishaps.js";
-import { decodePayload } from "../../tree/protocol/payload.js";
+import { decodePayload } from "../../tree/protocol/payloads/payload.js";
 import { type Asked, type Outcome, PARTS, type Read, type ReadAnswer } from "../host/host-contract.js";
 import type { FlowWindow } from "./flow-window.js";
 import { type HostCalls, TOO_LARGE } from "./host-calls.js";

@@ -13,7 +13,7 @@ import { guardedController } from "../../base/guarded-signal.js";
 import { callListener, codeOf, surface } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { lastCallOf } from "../../tree/node/core/hooks.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { Alarm } from "../../base/time/alarm.js";
 import type { Asked, Gone, Opened, Outcome, Outcomes, Proposal, Proposed, Renewed } from "../host/host-contract.js";

@@ -6,7 +6,7 @@ import { EventStream } from "../../base/event-stream.js";
 import { drainTimeoutOf } from "../../log/elect.js";
 import { codeOf, ignoring } from "../../base/mishaps.js";
 import { abortSignal, known } from "../../base/option-checks.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { CandidacyListener } from "../../tree/node/owned-children/singletons.js";
 import { firstOf } from "../../base/shared-listeners.js";
 import type { Clock } from "../../base/time/clock.js";

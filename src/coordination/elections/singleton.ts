@@ -13,7 +13,7 @@ import { elect, type ElectOptions } from "../../log/elect.js";
 import type { Term } from "../../log/term.js";
 import { codeOf, surface } from "../../base/mishaps.js";
 import { callable, delay, known } from "../../base/option-checks.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { assertPath } from "../../tree/protocol/path.js";
 import { type Clock, randomId } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";

@@ -27,7 +27,7 @@ import { takeOverConfined } from "../../../machines/tasks/backlog/confined-tasks
 import type { Decide, Decided } from "../../log/decisions.js";
 import { ownerOf, stepsByName } from "../../log/linked-steps.js";
 import type { ClockChange, MachineSteps, Step } from "../../log/machine-steps.js";
-import { decodePayload } from "../../tree/protocol/payload.js";
+import { decodePayload } from "../../tree/protocol/payloads/payload.js";
 import type { Asked, Gone, Opened, Outcome, Proposal, Proposed, Push, Renewal, Renewed } from "./host-contract.js";
 import { firstNotices } from "./messenger.js";
 import { surface, withCode } from "../../base/mishaps.js";

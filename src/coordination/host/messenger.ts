@@ -8,7 +8,7 @@ import { sleep } from "../../base/async/sleep.js";
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { codeOf } from "../../base/mishaps.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { BoundedQueue } from "./bounded-queue.js";
 import { clientContract, type Push } from "./host-contract.js";

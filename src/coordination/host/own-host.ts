@@ -1,5 +1,5 @@
 /** The host that a node has itself. A node that stops takes no calls, not even its own, while its hooks still have things to give back. */
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 
 /** By the names of the operations; they need nothing of a call but its caller. */
 type Handlers = Readonly<Record<string, (input: never, context: never) => unknown>>;

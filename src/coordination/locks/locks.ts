@@ -10,7 +10,7 @@ import { WaitTimeoutError } from "../../base/errors.js";
 import type { Activity } from "../../tree/node/options/activity.js";
 import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
 import { delay, known, positiveInteger } from "../../base/option-checks.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { SerialQueue } from "../../base/async/serial-queue.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";

@@ -1,7 +1,7 @@
 /** The way of news between members: calls of the tree, in parts that fit into messages. */
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
-import { decodePayload, encodePayload } from "../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../tree/protocol/payloads/payload.js";
 import type { Reception, ReplicaNews } from "./replica-teller.js";
 
 export interface NewsPart {

@@ -6,10 +6,10 @@ import { Replica, type ReplicaOptions } from "../../../machines/conflicts/replic
 import type { ConflictStrategy, Reading } from "../../../machines/conflicts/strategies.js";
 import { InvalidOptionError, RequestRefusedError } from "../../base/errors.js";
 import { callListener, surface } from "../../base/mishaps.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { callable, known, list, record } from "../../base/option-checks.js";
 import { assertPath } from "../../tree/protocol/path.js";
-import { decodePayload, encodePayload } from "../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../tree/protocol/payloads/payload.js";
 import { type NewsPart, replicaContract, ReplicaPost } from "./replica-post.js";
 import { type Reception, type ReplicaNews, ReplicaTeller } from "./replica-teller.js";
 import { strategyOf, text } from "../client/request-checks.js";

@@ -13,7 +13,7 @@ import { LogTables } from "../../../machines/log/log-tables.js";
 import type { LogPosition } from "../../../machines/log/restored-state.js";
 import { RequestRefusedError } from "../../base/errors.js";
 import { isPath } from "../../tree/protocol/path.js";
-import { decodePayload } from "../../tree/protocol/payload.js";
+import { decodePayload } from "../../tree/protocol/payloads/payload.js";
 import { forEachChange, type Run } from "../change-runs.js";
 import { SnapshotWriter } from "../snapshots.js";
 import type { LogImage } from "./image.js";

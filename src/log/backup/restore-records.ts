@@ -9,7 +9,7 @@ import { claimForRestore, disownLeases, RESTORING } from "../../../machines/log/
 import type { Change } from "../../../machines/state/log-machine.js";
 import { PayloadTooLargeError } from "../../base/errors.js";
 import { delayOrNone } from "../../base/option-checks.js";
-import { encodePayload } from "../../tree/protocol/payload.js";
+import { encodePayload } from "../../tree/protocol/payloads/payload.js";
 import { randomId } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
 import type { Run } from "../change-runs.js";

@@ -8,7 +8,7 @@ import { coordinationMachine } from "../../../machines/node/coordination.js";
 import { statechartOf } from "../../../machines/state/statechart.js";
 import { serverOf } from "../../base/http-requests.js";
 import { textOf } from "../../base/mishaps.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { ActionName, ReadingName } from "../observe/model.js";
 import { Observer } from "../observe/observer.js";
 import { known, record, withMethods } from "../../base/option-checks.js";

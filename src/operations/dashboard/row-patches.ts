@@ -2,7 +2,7 @@
  * The differences between rows that the tree's stream carries. The server makes them and the page applies them. A patch
  * is relative to the node's last row, or for a new node to the row before it in the same event.
  */
-import type { TreeRow } from "../../tree/node/view/tree-view.js";
+import type { TreeRow } from "../../inspection/view/tree-view.js";
 
 type Field = keyof TreeRow;
 

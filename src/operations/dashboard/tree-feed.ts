@@ -3,9 +3,9 @@
  * take more, it gets the difference between what it was told and what is true by then.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Client } from "../../tree/node/client.js";
-import type { Node } from "../../tree/node/node.js";
-import type { TreeRow, TreeView } from "../../tree/node/view/tree-view.js";
+import type { Client } from "../../nodes/client.js";
+import type { Node } from "../../node-api/node.js";
+import type { TreeRow, TreeView } from "../../inspection/view/tree-view.js";
 import type { Source } from "../observe/source.js";
 import { takeChanged, takeRemoved } from "./row-patches.js";
 import type { StreamEvent } from "./wire.js";

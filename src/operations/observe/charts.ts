@@ -1,9 +1,9 @@
 /** Words for the states and events of users' machines, for nodes and durable actors alike. */
 import type { StateValue } from "xstate";
-import { hasTransitionFor, type MachineChart } from "../../tree/statechart/describe.js";
+import { hasTransitionFor, type MachineChart } from "../../statechart/describe.js";
 import { isReservedType } from "../../tree/protocol/machine-events.js";
-import { ACTION_FAILED } from "../../tree/statechart/crash-cause.js";
-import { activeStates, innermostStates } from "../../tree/statechart/view.js";
+import { ACTION_FAILED } from "../../statechart/steps/crash-cause.js";
+import { activeStates, innermostStates } from "../../statechart/view.js";
 
 const ACTOR_ERROR = "xstate.error.actor.";
 

@@ -2,7 +2,7 @@
  * Finds the machine whose crash an incident is about. A supervisor that gives up fails in turn, so its own incident quotes a
  * crash that happened further down. The dashboard's page imports this file.
  */
-import type { Incident } from "../../tree/protocol/incident.js";
+import type { Incident } from "../../inspection/incident.js";
 import { CRASHED } from "../../tree/protocol/machine-events.js";
 
 /** The ways in which a supervisor's reason names the child whose reason follows. */

@@ -1,7 +1,7 @@
 /** Reads what a crash has left of a node's machine or of a live actor. The process that answers may be faulty. */
-import { REPORT_LENGTH_MAX } from "../../tree/crash/crash-report.js";
-import { areCrashedRuns, type CrashedRun, crashingStepOf, parseReport } from "../../tree/crash/evidence.js";
-import type { DetailQuestion, MachineDetail } from "../../tree/node/machine/views/operations.js";
+import { REPORT_LENGTH_MAX } from "../../statechart/crash/crash-report.js";
+import { areCrashedRuns, type CrashedRun, crashingStepOf, parseReport } from "../../statechart/crash/evidence.js";
+import type { DetailQuestion, MachineDetail } from "../../machine-nodes/views/operations.js";
 import { param } from "./params.js";
 import { type Payload, payload } from "./payloads.js";
 import type { Source } from "./source.js";

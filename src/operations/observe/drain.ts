@@ -1,8 +1,8 @@
 /** A node answers `drain` at once. A script that stops the node next must first know that the accepted calls have ended. */
 import { sleep } from "../../base/async/sleep.js";
 import { WrongStateError } from "../../base/errors.js";
-import { drainEnd, NOT_SUPERVISED } from "../../tree/node/operating/actions.js";
-import { type NodeDetail, nodeOperations } from "../../tree/node/operating/node-operations.js";
+import { drainEnd, NOT_SUPERVISED } from "../../inspection/operating/actions.js";
+import { type NodeDetail, nodeOperations } from "../../inspection/operating/node-operations.js";
 import { NODE_ACTIONS } from "./nodes.js";
 import type { Action, Source } from "./source.js";
 

@@ -8,7 +8,7 @@ import { heirsOf } from "./agreement.js";
 import { explainNode } from "./node-explanation.js";
 import type { ShownReported } from "./nodes.js";
 import { param } from "./params.js";
-import { retryWarning } from "./retry-warning.js";
+import { retryWarning } from "./runs/retry-warning.js";
 import { reading, type Source } from "./source.js";
 import { describeTask, shownCheckpoints } from "./tasks.js";
 import { holdOf, type Owned } from "./words.js";

@@ -1,7 +1,7 @@
 /** Which features an application uses, for the dashboard's menu. */
 import { actors } from "../../actors/cluster/actors.js";
 import { schedulesHealth } from "../../coordination/client/job-health.js";
-import { LIVE_READINGS } from "./live-actors.js";
+import { LIVE_READINGS } from "./actors/live-actors.js";
 import { reading, type Source } from "./source.js";
 import { TASK_READINGS } from "./tasks.js";
 

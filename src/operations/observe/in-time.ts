@@ -1,6 +1,6 @@
 /** Services wait for their host without end; people do not. */
 import { WaitTimeoutError } from "../../base/errors.js";
-import type { Client } from "../../tree/node/client.js";
+import type { Client } from "../../nodes/client.js";
 import { Deadline } from "../../base/async/deadline.js";
 import { codeOf } from "../../base/mishaps.js";
 import type { Source } from "./source.js";

@@ -2,8 +2,8 @@
  * Finds the nodes that run a user's machine. A node that is down does not say what it serves, so a list that went by the
  * rows alone would lose a machine just when it has crashed.
  */
-import { MACHINE_DETAIL } from "../../tree/node/machine/views/operations.js";
-import type { TreeRow } from "../../tree/node/view/tree-view.js";
+import { MACHINE_DETAIL } from "../../machine-nodes/views/operations.js";
+import type { TreeRow } from "../../inspection/view/tree-view.js";
 import { FRESH_WITH_CRASH } from "./crashes.js";
 import { briefly } from "./in-time.js";
 import type { Source } from "./source.js";

@@ -1,5 +1,5 @@
 /** Answers that cost the root much are kept for a while: the larger a board or a run, the less often it is read. */
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 
 /** An answer that is cheaper is not kept, and none is kept longer. */
 const [KEPT_MIN_MS, KEPT_MAX_MS] = [500, 10_000];

@@ -1,13 +1,13 @@
 /** All that can be read of a tree and done to it. The dashboard and the terminal draw this, and nothing else. */
-import { ACTOR_FAILURE_READINGS } from "./actor-failure.js";
-import { ACTOR_HISTORY_READINGS } from "./actor-history.js";
-import { ACTOR_ACTIONS, ACTOR_READINGS } from "./actors.js";
+import { ACTOR_FAILURE_READINGS } from "./actors/actor-failure.js";
+import { ACTOR_HISTORY_READINGS } from "./actors/actor-history.js";
+import { ACTOR_ACTIONS, ACTOR_READINGS } from "./actors/actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
-import { BULK_ACTOR_ACTIONS, BULK_ACTOR_READINGS } from "./bulk-actors.js";
-import { BULK_RUN_ACTIONS, BULK_RUN_READINGS } from "./bulk-runs.js";
+import { BULK_ACTOR_ACTIONS, BULK_ACTOR_READINGS } from "./actors/bulk-actors.js";
+import { BULK_RUN_ACTIONS, BULK_RUN_READINGS } from "./runs/bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
 import { FEATURE_READINGS } from "./features.js";
-import { LIVE_READINGS } from "./live-actors.js";
+import { LIVE_READINGS } from "./actors/live-actors.js";
 import { MACHINE_SEQUENCE_READINGS } from "./machine-sequence/reading.js";
 import { MACHINE_ACTIONS, MACHINE_READINGS } from "./machines.js";
 import { NODE_ACTIONS, NODE_READINGS } from "./nodes.js";
@@ -17,7 +17,7 @@ import { SCHEDULE_ACTIONS, SCHEDULE_READINGS } from "./schedules.js";
 import { SEQUENCE_READINGS } from "./sequence.js";
 import { TREND_READINGS } from "./task-trend.js";
 import { TASK_ACTIONS, TASK_READINGS } from "./tasks.js";
-import { RUN_ACTIONS, RUN_READINGS } from "./workflows.js";
+import { RUN_ACTIONS, RUN_READINGS } from "./runs/workflows.js";
 import { GROUP_ACTIONS, GROUP_READINGS } from "./workstreams.js";
 
 export const READINGS = {

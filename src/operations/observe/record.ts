@@ -1,7 +1,7 @@
 /** Runs an action, and has the root record who took it and what is known of its outcome. */
 import { ActorError, CommandError, type ErrorCode } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
-import { type ActionRecord, nodeOperations } from "../../tree/node/operating/node-operations.js";
+import { type ActionRecord, nodeOperations } from "../../inspection/operating/node-operations.js";
 import { sendableText } from "../../tree/protocol/fields.js";
 import { inTime, watchProgress } from "./in-time.js";
 import type { Action, Effect, Source } from "./source.js";

@@ -2,7 +2,7 @@
 import { isReservedName } from "../../tree/protocol/direct.js";
 import { isText } from "../../tree/protocol/fields.js";
 import { parentPath } from "../../tree/protocol/path.js";
-import { decodePayload } from "../../tree/protocol/payload.js";
+import { decodePayload } from "../../tree/protocol/payloads/payload.js";
 import {
   allBelow,
   EVENT_TYPES_MAX,

@@ -1,5 +1,5 @@
 /** Finds the nodes behind a singleton's alias, such as `shop.feed`. Only replicas resolve aliases, and operators' calls never do. */
-import type { TreeRow } from "../../tree/node/view/tree-view.js";
+import type { TreeRow } from "../../inspection/view/tree-view.js";
 import { lastToken, pathBelow, splitTarget } from "../../tree/protocol/path.js";
 import type { Source } from "./source.js";
 

@@ -1,6 +1,6 @@
 /** What readings and actions are made of. */
-import type { Endpoint } from "../../tree/node/node.js";
-import type { TreeRow } from "../../tree/node/view/tree-view.js";
+import type { Endpoint } from "../../node-api/node.js";
+import type { TreeRow } from "../../inspection/view/tree-view.js";
 import type { Workflows } from "../../workflows/api.js";
 import type { Memo } from "./memo.js";
 import type { Checked, Params } from "./params.js";

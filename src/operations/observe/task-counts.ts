@@ -1,5 +1,5 @@
 /** Counts tasks in the ways that the queue's `stats` does not: by type, by capability, and without those that were given up. */
-import type { TaskSummary } from "../../../machines/tasks/descriptions.js";
+import type { TaskSummary } from "../../../machines/tasks/reading/descriptions.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
 import type { TypeCount } from "../../../machines/tasks/type-counts.js";
 import { answerOf } from "../../coordination/client/answers.js";

@@ -1,5 +1,5 @@
 /** The completed and dead tasks over time, as far back as they are kept. */
-import { type TaskTrend, TREND_REQUEST } from "../../../machines/tasks/trend.js";
+import { type TaskTrend, TREND_REQUEST } from "../../../machines/tasks/reading/trend.js";
 import { answerOf } from "../../coordination/client/answers.js";
 import { clientOf } from "../../coordination/client/client.js";
 import { TASKS } from "../../tasks/client/board-line.js";

@@ -1,7 +1,7 @@
 /** The board of tasks. */
 import { COMPLETED_LATE } from "../../../machines/tasks/links/tables.js";
-import type { TaskQueue, TasksHealth, TasksStats, TaskSummary } from "../../../machines/tasks/descriptions.js";
-import { describeNeed, type Needs } from "../../../machines/tasks/fitting.js";
+import type { TaskQueue, TasksHealth, TasksStats, TaskSummary } from "../../../machines/tasks/reading/descriptions.js";
+import { describeNeed, type Needs } from "../../../machines/tasks/limits/fitting.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import { sumByType } from "../../../machines/tasks/type-counts.js";
 import { WrongStateError } from "../../base/errors.js";
@@ -14,7 +14,7 @@ import { LIMIT_MAX, param, present, WINDOW } from "./params.js";
 import { payload, shownError, stepOf } from "./payloads.js";
 import { reading, serviceAction, type Source } from "./source.js";
 import { askTypeCounts, keptMatches, LISTED_MAX, type ListFilter } from "./task-counts.js";
-import { SHOW } from "./unhandled-runs.js";
+import { SHOW } from "./runs/unhandled-runs.js";
 import { counted, signedBy } from "./words.js";
 
 const FILTER = {

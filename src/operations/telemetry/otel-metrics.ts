@@ -1,6 +1,6 @@
 /** The metrics of the catalogue as instruments of OpenTelemetry. */
 import { type Meter, type MeterProvider, type MetricOptions, metrics, type ObservableGauge } from "@opentelemetry/api";
-import type { Telemetry } from "../../tree/node/node.js";
+import type { Telemetry } from "../../node-api/node.js";
 import { withMethods } from "../../base/option-checks.js";
 import { METRIC_NAMES, type MetricName, METRICS, openTelemetryName } from "./catalogue.js";
 import { type MetricsOptions, Recorder, resolveMetricsOptions } from "./recorder.js";

@@ -1,7 +1,7 @@
 /** Metrics in Prometheus' text format, version 0.0.4. */
-import type { HttpResponse } from "../../tree/node/health.js";
+import type { HttpResponse } from "../../nodes/health.js";
 import { textOf } from "../../base/mishaps.js";
-import type { Telemetry } from "../../tree/node/node.js";
+import type { Telemetry } from "../../node-api/node.js";
 import { METRIC_NAMES, type MetricName, METRICS, prometheusName } from "./catalogue.js";
 import { type Labels, type MetricsOptions, Recorder, resolveMetricsOptions, type Series } from "./recorder.js";
 

@@ -1,7 +1,7 @@
 /** Turns what nodes do into series with bounded labels. Prometheus and OpenTelemetry differ only in where the values go. */
 import type { LiveEnd } from "../../actors/live/api.js";
 import { InvalidOptionError } from "../../base/errors.js";
-import type { Node, Telemetry } from "../../tree/node/node.js";
+import type { Node, Telemetry } from "../../node-api/node.js";
 import type { Activity, ActivityKind, Measurement, Sample } from "../../tree/node/options/activity.js";
 import { list, positiveInteger, record, knownKeys } from "../../base/option-checks.js";
 import type { AllNames } from "../../base/option-names.js";

@@ -27,11 +27,11 @@ import {
 } from "../../coordination/host/host-contract.js";
 import type { HostDecisions } from "../../coordination/host/host-decisions.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import { reportRejection } from "../../tree/node/core/rejected-children.js";
+import { reportRejection } from "../../confinement/rejected-children.js";
 import type { HandlerContext } from "../../tree/node/options/commands.js";
 import type { ServiceHandlers } from "../../tree/node/options/contract.js";
-import { confinedContract, type ConfinedRequest } from "../../tree/node/routing/confinement.js";
-import { decodePayload } from "../../tree/protocol/payload.js";
+import { confinedContract, type ConfinedRequest } from "../../confinement/confinement.js";
+import { decodePayload } from "../../tree/protocol/payloads/payload.js";
 import { CheckedLeases } from "./checked-leases.js";
 import { planRead } from "./read-plan.js";
 import { type Guard, RequestGuard } from "./request-guard.js";

@@ -1,5 +1,5 @@
 /** Finds the inbox's rows that may have a limit of 1. A search for bytes rules most rows out, without decoding them. */
-import { encodePayload } from "../../tree/protocol/payload.js";
+import { encodePayload } from "../../tree/protocol/payloads/payload.js";
 import { byteas, utf8 } from "./postgres-arrays.js";
 import type { SerialRows } from "./table.js";
 

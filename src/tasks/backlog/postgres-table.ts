@@ -12,7 +12,7 @@ import {
   type StoredRow,
 } from "../../../machines/tasks/backlog/contract.js";
 import type { Page } from "../../../machines/tasks/requests.js";
-import type { TaskTrend } from "../../../machines/tasks/trend.js";
+import type { TaskTrend } from "../../../machines/tasks/reading/trend.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { type CachedStatement, callOf } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";

@@ -6,7 +6,7 @@
  * a dashboard that stays open reads little more than the latest period.
  */
 import type { KeptAfter } from "../../../machines/tasks/backlog/contract.js";
-import { axisOf, type TaskTrend } from "../../../machines/tasks/trend.js";
+import { axisOf, type TaskTrend } from "../../../machines/tasks/reading/trend.js";
 import { type CachedStatement, callOf } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 import { bigints } from "./postgres-arrays.js";

@@ -1,7 +1,7 @@
 /** The statements by which the root changes the backlog and the records. Each does nothing from another position (BKW2). */
 import { INBOX, type NewRow } from "../../../machines/tasks/backlog/contract.js";
 import { INLINE_BYTES_MAX } from "../../../machines/tasks/requests.js";
-import { FETCH_MS } from "../../../machines/tasks/retention.js";
+import { FETCH_MS } from "../../../machines/tasks/limits/retention.js";
 import { toTask } from "../../../machines/tasks/rows.js";
 import type { CachedStatement } from "../../base/postgres/cached-statements.js";
 import { GENERATION } from "../../base/postgres/generation.js";

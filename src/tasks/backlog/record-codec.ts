@@ -1,8 +1,8 @@
 /** The columns `task` and `outcome` of a record, as MessagePack. */
 import type { TaskRecord } from "../../../machines/tasks/backlog/contract.js";
-import type { TaskFailure } from "../../../machines/tasks/descriptions.js";
+import type { TaskFailure } from "../../../machines/tasks/reading/descriptions.js";
 import type { DeadRow, EndRow } from "../../../machines/tasks/rows.js";
-import { decodePayload, encodePayload } from "../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../tree/protocol/payloads/payload.js";
 import { decodeRow } from "./row-codec.js";
 
 type Outcome = readonly [end: EndRow | null, failures: readonly TaskFailure[], progress?: unknown];

@@ -1,7 +1,7 @@
 /** Tells operators of trouble with the backlog. */
 import { textOf, toError } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { LogLimiter } from "../../coordination/host/log-limiter.js";
 import type { FeederPort } from "./feeder.js";
 

@@ -1,6 +1,6 @@
 /** The column `task` of the backlog and of the inbox: a `TaskRow` as MessagePack. */
 import type { TaskRow } from "../../../machines/tasks/rows.js";
-import { decodePayload, encodePayload } from "../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../tree/protocol/payloads/payload.js";
 
 export function encodeRow(row: TaskRow): Uint8Array {
   return encodePayload(row, "task");

@@ -17,7 +17,7 @@ import type {
 } from "../../../machines/tasks/backlog/contract.js";
 import type { Page, TaskWish } from "../../../machines/tasks/requests.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
-import type { TaskTrend } from "../../../machines/tasks/trend.js";
+import type { TaskTrend } from "../../../machines/tasks/reading/trend.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import type { CheckpointStorage } from "../checkpoints/storage.js";
 import type { RecordLimits } from "./record-cache.js";

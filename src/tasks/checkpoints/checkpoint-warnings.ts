@@ -1,7 +1,7 @@
 /** Logs what keeps a worker's checkpoints from being stored, at most once a minute for each type of task. */
 import { LogLimiter } from "../../coordination/host/log-limiter.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 
 interface TaskName {
   readonly id: string;

@@ -4,7 +4,7 @@
  * CKP4. Checkpoints stay until their task is completed or gone. The task is read after its checkpoints were listed, so a
  *       task that the root does not know has been deleted.
  */
-import type { TaskDescription } from "../../../machines/tasks/descriptions.js";
+import type { TaskDescription } from "../../../machines/tasks/reading/descriptions.js";
 import { nullIfUnknown } from "../client/task-board.js";
 import type { CheckpointOwner, CheckpointStorage } from "./storage.js";
 

@@ -1,6 +1,6 @@
 /** Sends reads of the task queue in batches: one is in flight, and the next has all that came meanwhile. */
 import type { TaskAnswer, TaskRequest } from "../../../machines/tasks/requests.js";
-import { fullOutcome } from "../../../machines/tasks/short-forms.js";
+import { fullOutcome } from "../../../machines/tasks/reading/short-forms.js";
 import { type AnswerTo, type Pending, settle } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 

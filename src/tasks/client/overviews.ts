@@ -1,5 +1,5 @@
 import type { TaskRequest } from "../../../machines/tasks/requests.js";
-import { isTrendRequest } from "../../../machines/tasks/trend.js";
+import { isTrendRequest } from "../../../machines/tasks/reading/trend.js";
 
 /** Whether the request only shows or counts many tasks. */
 export function isOverview(request: TaskRequest): boolean {

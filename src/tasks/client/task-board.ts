@@ -2,7 +2,7 @@
 import type { RequestOf, TaskAnswer, TaskNotice, TaskRequest } from "../../../machines/tasks/requests.js";
 import { RequestRefusedError } from "../../base/errors.js";
 import { codeOf, surface } from "../../base/mishaps.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
 import type { Instruments } from "../../tree/node/options/instruments.js";
 import type { Clock } from "../../base/time/clock.js";

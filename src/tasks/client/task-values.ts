@@ -7,7 +7,7 @@ import type { TaskRefusal } from "../../../machines/tasks/refusals.js";
 import { VALUE_BYTES_LIMIT } from "../../../machines/tasks/requests.js";
 import { RequestRefusedError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
-import { decodePayload, encodePayload } from "../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../tree/protocol/payloads/payload.js";
 import { DEPTH_MAX } from "../../tree/protocol/well-formed.js";
 import { isBytes, isPlainPrototype } from "../../base/realms.js";
 import { isSparse } from "../../base/sparse-arrays.js";

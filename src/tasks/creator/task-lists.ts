@@ -1,5 +1,5 @@
 /** Lists, read a page at a time, and the selections and options of bulk calls. */
-import type { TaskQueue, TaskSummary } from "../../../machines/tasks/descriptions.js";
+import type { TaskQueue, TaskSummary } from "../../../machines/tasks/reading/descriptions.js";
 import { type Page, PAGE_BYTES_MAX, type PageWish, type TaskFilter } from "../../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import { flag, nonNegativeInteger, oneOf, positiveInteger } from "../../base/option-checks.js";

@@ -9,9 +9,9 @@ import { clientOf } from "../../coordination/client/client.js";
 import type { UsedLease } from "../../coordination/client/used-lease.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { NODE_DEFAULTS } from "../../tree/node/options/defaults.js";
-import { runtimeOf } from "../../tree/node/runtime-of.js";
+import { runtimeOf } from "../../node-api/runtime-of.js";
 import type { RemoteBoard } from "../client/task-board.js";
 import { UploadWindow } from "./upload-window.js";
 

@@ -5,7 +5,7 @@ import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
 import { knownOptions, list, positiveInteger } from "../../base/option-checks.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { type DeclaredTask, specOf, typeOf } from "../task-definition.js";
 import { queueClientOf } from "../tasks.js";
 import { LinePace } from "./line-pace.js";

@@ -4,8 +4,8 @@ import type { Assignment } from "../../../machines/tasks/requests.js";
 import { KEPT_TEXT } from "../../base/logging/kept-text.js";
 import { toError } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Endpoint } from "../../tree/node/node.js";
-import { withDataInMessages } from "../../tree/protocol/stored-error.js";
+import type { Endpoint } from "../../node-api/node.js";
+import { withDataInMessages } from "../../statechart/stored-error.js";
 
 /** The failure of an awaited task is a warning. Its actor or run logs an error if it does not handle the failure. */
 export function logFailure(node: Endpoint, assignment: Assignment, thrown: unknown, stored: StoredError): void {

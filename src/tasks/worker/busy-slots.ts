@@ -1,5 +1,5 @@
 /** Finds the types that a worker handles, runs none of, and has no slot for. It says nothing about why handlers take long. */
-import { missingLabel } from "../../../machines/tasks/fitting.js";
+import { missingLabel } from "../../../machines/tasks/limits/fitting.js";
 import type { WorkerWish } from "../../../machines/tasks/requests.js";
 import type { RemoteBoard } from "../client/task-board.js";
 

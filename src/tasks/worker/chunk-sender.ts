@@ -8,8 +8,8 @@ import { atMost, sleep } from "../../base/async/sleep.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf, toError } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Endpoint } from "../../tree/node/node.js";
-import { encodeKept } from "../../tree/protocol/payload.js";
+import type { Endpoint } from "../../node-api/node.js";
+import { encodeKept } from "../../tree/protocol/payloads/payload.js";
 
 export interface ChunkBatch {
   readonly actorId: string;

@@ -10,7 +10,7 @@ import { sleepForLimit } from "../../base/async/sleep.js";
 import { Registry } from "../../tree/calls/registry.js";
 import { graceMsOf } from "../../../machines/state/grace-period.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { firstOf } from "../../base/shared-listeners.js";
 
 const OUTCOMES_MAX = 1_000;

@@ -1,7 +1,7 @@
 /** What stops a worker, and whom it asks to remove that. */
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
-import type { TaskSummary } from "../../../machines/tasks/descriptions.js";
-import type { Needs } from "../../../machines/tasks/fitting.js";
+import type { TaskSummary } from "../../../machines/tasks/reading/descriptions.js";
+import type { Needs } from "../../../machines/tasks/limits/fitting.js";
 import { shortened } from "../../base/mishaps.js";
 import { known, oneOf, record } from "../../base/option-checks.js";
 import type { FollowedTasks } from "../creator/followed-tasks.js";

@@ -2,7 +2,7 @@
 import { type HandoffSpec, handoffSpecOf } from "../../actors/kind/handoff-logic.js";
 import { ExecutionError, InvalidOptionError, TaskFailedError } from "../../base/errors.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
-import { retryHintsOf, toStoredError } from "../../tree/protocol/stored-error.js";
+import { retryHintsOf, toStoredError } from "../../statechart/stored-error.js";
 import type { InvocationOutcome, StandIn } from "../../actors/statechart/model/stand-ins.js";
 
 /** The id of each task, run and step. */

@@ -1,6 +1,6 @@
 /** The workflows' state of a `testApp`: the root's store, which also accepts SQL writes and records them. */
 import { propertyOf } from "../../base/mishaps.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { Commit, CommitOutcome, UserWrite } from "../../workflows/state/state-manager.js";
 import { StoreState } from "../../workflows/state/store-state.js";
 

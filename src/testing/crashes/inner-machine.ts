@@ -2,9 +2,9 @@
 import type { AnyStateMachine } from "xstate";
 import { logicOf } from "../../actors/statechart/fit.js";
 import { propertyOf } from "../../base/mishaps.js";
-import type { InnerCrash } from "../../tree/crash/crash-report.js";
-import { allLogicOf } from "../../tree/statechart/child-logic.js";
-import { isMachine } from "../../tree/statechart/describe.js";
+import type { InnerCrash } from "../../statechart/crash/crash-report.js";
+import { allLogicOf } from "../../statechart/child-logic.js";
+import { isMachine } from "../../statechart/describe.js";
 
 /** A machine that was spawned by value has no source, and is found only if one listed machine has its id. */
 export function innerMachineOf(

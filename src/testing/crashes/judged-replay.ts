@@ -7,14 +7,14 @@
  */
 import type { AnyEventObject, AnyMachineSnapshot } from "xstate";
 import { messageChecks } from "../../actors/kind/message-checks.js";
-import type { Proof } from "../../tree/crash/crash-report.js";
-import { cannotTell } from "../../tree/crash/replay/bad-report.js";
-import type { ReplayedStep, ReplayRun } from "../../tree/crash/replay/replay-run.js";
-import { type ReplayOptions, StepReplay } from "../../tree/crash/replay/step-replay.js";
-import type { Surroundings } from "../../tree/crash/replay/surroundings.js";
-import { isReportedAs, messageOf } from "../../tree/crash/reported-error.js";
-import { describeMachine, hasTransitionFor } from "../../tree/statechart/describe.js";
-import { OriginalData } from "../../tree/statechart/original-data.js";
+import type { Proof } from "../../statechart/crash/crash-report.js";
+import { cannotTell } from "../../statechart/crash/replay/bad-report.js";
+import type { ReplayedStep, ReplayRun } from "../../statechart/crash/replay/replay-run.js";
+import { type ReplayOptions, StepReplay } from "../../statechart/crash/replay/step-replay.js";
+import type { Surroundings } from "../../statechart/crash/replay/surroundings.js";
+import { isReportedAs, messageOf } from "../../statechart/crash/reported-error.js";
+import { describeMachine, hasTransitionFor } from "../../statechart/describe.js";
+import { OriginalData } from "../../statechart/steps/original-data.js";
 import { withProcessSources } from "./process-sources.js";
 
 /** `unhandled` is the error of an invoked or spawned actor that still reaches the machine, and that it does not take. */

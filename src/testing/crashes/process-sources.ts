@@ -2,8 +2,8 @@
  * Shows a replayed step the clocks of the crashed process, and tells when it reads something that differs between runs.
  * The clocks go on from their recorded times, because a step may wait for one.
  */
-import type { ProcessClocks } from "../../tree/crash/crash-report.js";
-import { readClocks } from "../../tree/crash/replay/surroundings.js";
+import type { ProcessClocks } from "../../statechart/crash/crash-report.js";
+import { readClocks } from "../../statechart/crash/replay/surroundings.js";
 
 type Method = (...args: never[]) => unknown;
 type Replacement = readonly [holder: object, name: string, method: Method];

@@ -6,8 +6,8 @@ import {
   type CrashReport,
   EARLIER_STEPS_MAX,
   REPORT_DEPTH_MAX,
-} from "../../tree/crash/crash-report.js";
-import { badReport } from "../../tree/crash/replay/bad-report.js";
+} from "../../statechart/crash/crash-report.js";
+import { badReport } from "../../statechart/crash/replay/bad-report.js";
 
 /** About the most characters of a report with the user's stand-ins. */
 const LENGTH_MAX = 1_000_000;

@@ -4,11 +4,11 @@
  */
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import { flag, known, record } from "../../base/option-checks.js";
-import type { CrashReport } from "../../tree/crash/crash-report.js";
-import { cannotTell } from "../../tree/crash/replay/bad-report.js";
-import type { ReplayOptions } from "../../tree/crash/replay/step-replay.js";
-import type { MachineView } from "../../tree/statechart/view.js";
-import { assertSupportedMachine } from "../../tree/statechart/xstate-version.js";
+import type { CrashReport } from "../../statechart/crash/crash-report.js";
+import { cannotTell } from "../../statechart/crash/replay/bad-report.js";
+import type { ReplayOptions } from "../../statechart/crash/replay/step-replay.js";
+import type { MachineView } from "../../statechart/view.js";
+import { assertSupportedMachine } from "../../statechart/xstate-version.js";
 import { innerMachineOf } from "./inner-machine.js";
 import { JudgedReplay, type Verdict } from "./judged-replay.js";
 import { readReport } from "./read-report.js";

@@ -4,8 +4,8 @@
  * With races, each call between machines is a step. It is _ordinary_ if it is not late and overtakes no other. Only one
  * step can be that at a time, so `replay` needs nothing but their number.
  */
-import type { MachineRun } from "./machine-run.js";
-import { lineOfStep, type RunStep, statesOfLine } from "./run-step.js";
+import type { MachineRun } from "./runs/machine-run.js";
+import { lineOfStep, type RunStep, statesOfLine } from "./runs/run-step.js";
 
 /** A path of at most so many steps is shown in full. */
 const UNFOLDED_MAX = 12;

@@ -1,7 +1,7 @@
 /** Computes how an ask's actor would end, without giving it the event. Only its logic knows its receiver and its errors. */
 import type { AnyActor, AnyActorLogic, AnyActorScope, AnyEventObject } from "xstate";
 import { type MachineError, WrongStateError } from "../../base/errors.js";
-import { type AskInput, type AskSnapshot, IS_ASK } from "../../tree/statechart/ask-snapshot.js";
+import { type AskInput, type AskSnapshot, IS_ASK } from "../../statechart/ask-snapshot.js";
 
 /** The event of the ask's timer. */
 export function timeoutOf({ id }: AnyActor, timeoutMs: number): AnyEventObject {

@@ -1,7 +1,7 @@
 /** Finds the machines below a node before it runs, so that the report also has those that never start. */
 import type { AnyStateMachine } from "xstate";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import { hasMachine, machinesOfStarters } from "../../tree/node/machine/children.js";
+import { hasMachine, machinesOfStarters } from "../../machine-nodes/children.js";
 
 export interface DeclaredMachines {
   /** Each machine with the label of its first place. */

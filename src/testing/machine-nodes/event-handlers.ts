@@ -3,9 +3,9 @@
  * them may handle a similar word. Such an event is no misspelling, because another machine has a transition for it.
  */
 import type { AnyActor, AnyMachineSnapshot, AnyStateMachine } from "xstate";
-import { describeMachine, isMachine } from "../../tree/statechart/describe.js";
+import { describeMachine, isMachine } from "../../statechart/describe.js";
 import { declaredMachinesOf } from "./declared-machines.js";
-import type { RunMachines } from "./run-machines.js";
+import type { RunMachines } from "./runs/run-machines.js";
 import { labelOfInner } from "./sendings.js";
 
 export class EventHandlers {

@@ -7,9 +7,9 @@
 import { seededRandom } from "../world/prng.js";
 import type { Explorer, Walk } from "./explorer.js";
 import { successorsOf, type Vertex } from "./learned-graph.js";
-import type { MachineRun } from "./machine-run.js";
+import type { MachineRun } from "./runs/machine-run.js";
 import type { RestingState } from "./resting-states.js";
-import { type RunStep, WAIT } from "./run-step.js";
+import { type RunStep, WAIT } from "./runs/run-step.js";
 import { stuckStatesOf } from "./stuck-states.js";
 
 /** A step is _stale_ if another context has tried it in its situation. A run takes so many of those in a row. */

@@ -7,13 +7,13 @@
 import { DependencyDownError } from "../../base/errors.js";
 import { wrappedStarters } from "../../tree/node/owned-children/replaced-starters.js";
 import { lastToken, parentPath } from "../../tree/protocol/path.js";
-import { describeMachine } from "../../tree/statechart/describe.js";
+import { describeMachine } from "../../statechart/describe.js";
 import type { Starter } from "../../tree/supervision/starter.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import { isDeclared } from "../nodes/added-children.js";
 import type { TestTree } from "../nodes/test-tree.js";
-import type { Member, RunMachines } from "./run-machines.js";
-import type { RunStep } from "./run-step.js";
+import type { Member, RunMachines } from "./runs/run-machines.js";
+import type { RunStep } from "./runs/run-step.js";
 
 const CHILD_FAILED = "node.childFailed";
 /** Long enough for the children that a step has listed to begin their starts. */

@@ -4,8 +4,8 @@
  */
 import type { AnyStateMachine, AnyStateNode, InspectionEvent } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
-import { isUnknownEvent } from "../../tree/node/machine/events/unknown-events.js";
-import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
+import { isUnknownEvent } from "../../machine-nodes/events/unknown-events.js";
+import { isMachine, withDescendants } from "../../statechart/describe.js";
 
 /** Each end is an actor of XState. */
 export interface InnerEvent {

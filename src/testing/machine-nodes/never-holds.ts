@@ -1,7 +1,7 @@
 /** The failure of a run in which `eventually` never holds, and its explanation. */
 import type { Line } from "./ending-text.js";
 import { resultsAmong } from "./fair-steps.js";
-import type { MachineRun } from "./machine-run.js";
+import type { MachineRun } from "./runs/machine-run.js";
 
 export class NeverHolds extends Error {
   override stack = "";

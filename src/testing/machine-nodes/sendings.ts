@@ -2,14 +2,14 @@
 import type { AnyActor, AnyStateMachine } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import { hasMachine, machinesOfStarters } from "../../tree/node/machine/children.js";
-import { isUnknownEvent, logUnknownEvent } from "../../tree/node/machine/events/unknown-events.js";
-import { machineHostOf } from "../../tree/node/machine/host.js";
-import type { MachineTemplate } from "../../tree/node/machine/options.js";
+import { hasMachine, machinesOfStarters } from "../../machine-nodes/children.js";
+import { isUnknownEvent, logUnknownEvent } from "../../machine-nodes/events/unknown-events.js";
+import { machineHostOf } from "../../machine-nodes/host.js";
+import type { MachineTemplate } from "../../node-api/machine-options.js";
 import { lastToken, parentPath, pathBelow, rootOf } from "../../tree/protocol/path.js";
 import { REPLY } from "../../tree/protocol/reply.js";
-import { judgeUnknownEvent } from "../../tree/statechart/misspelt-events.js";
-import type { RunMachines } from "./run-machines.js";
+import { judgeUnknownEvent } from "../../statechart/misspelt-events.js";
+import type { RunMachines } from "./runs/run-machines.js";
 import { nameOf } from "./tested-machine.js";
 
 /** One event on its way. Each end is a node's full path, or an actor's `kind/id`. */

@@ -1,7 +1,7 @@
 /** Steers the explorer to try each step in each situation, with up to two contexts. This search ends by itself. */
 import type { Explorer } from "./explorer.js";
 import { machineExitsOf, type Path, type Vertex } from "./learned-graph.js";
-import type { MachineRun } from "./machine-run.js";
+import type { MachineRun } from "./runs/machine-run.js";
 import type { RestingState } from "./resting-states.js";
 import { StateVariety } from "./state-variety.js";
 import { stuckStatesOf } from "./stuck-states.js";

@@ -2,9 +2,9 @@
  * Gathers the _slips_ of a test: misspelt events and unknown targets. The runtime drops such an event and goes on, so no
  * step fails. They fail the test at its end, when the report is whole and all children are known.
  */
-import { unknownEventsOf } from "../../tree/node/machine/events/unknown-events.js";
+import { unknownEventsOf } from "../../machine-nodes/events/unknown-events.js";
 import { EventHandlers } from "./event-handlers.js";
-import type { MachineRun } from "./machine-run.js";
+import type { MachineRun } from "./runs/machine-run.js";
 import type { MachineTestSettings } from "./options.js";
 import { logIfUnknown, logInnerEvents, sendingsOf, unknownRaisesOf } from "./sendings.js";
 import { repeats, type Search, type Suspect, Targets } from "./targets.js";

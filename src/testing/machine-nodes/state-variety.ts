@@ -1,6 +1,6 @@
 /** Counts the states of each parallel region and the values of each field, so that an error can name what multiplies. */
 import { InvalidOptionError } from "../../base/errors.js";
-import { describeMachine } from "../../tree/statechart/describe.js";
+import { describeMachine } from "../../statechart/describe.js";
 import { canonical } from "../actors/canonical.js";
 import type { TestedMachine } from "./tested-machine.js";
 

@@ -5,8 +5,8 @@
  * A _move_ is a step without its data, together with the state of its machine. Contexts are left out, so what one round
  * has shown about a move holds for the next. Call `weigh` before each step, and `learn` after it.
  */
-import type { MachineRun } from "./machine-run.js";
-import { type RunStep, WAIT } from "./run-step.js";
+import type { MachineRun } from "./runs/machine-run.js";
+import { type RunStep, WAIT } from "./runs/run-step.js";
 
 /** For an input that has never taken a transition. */
 const IGNORED_FACTOR = 0.005;

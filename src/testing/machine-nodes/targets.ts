@@ -14,9 +14,9 @@
  */
 import { isNearly } from "../../base/misspellings.js";
 import { lastToken, parentPath, rootOf } from "../../tree/protocol/path.js";
-import type { MachineRun } from "./machine-run.js";
+import type { MachineRun } from "./runs/machine-run.js";
 import type { MachineTestSettings } from "./options.js";
-import type { Member } from "./run-machines.js";
+import type { Member } from "./runs/run-machines.js";
 import { firstUntestedTowards, type Sending, sendingsOf } from "./sendings.js";
 
 const LISTED_MAX = 5;

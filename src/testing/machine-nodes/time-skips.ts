@@ -6,7 +6,7 @@
  * much. A _long_ skip does the same to a loop of slow timers, or else lets a year pass. Long skips come last, because they
  * may cause a deadline that the slow loop would meet.
  */
-import type { MachineRun } from "./machine-run.js";
+import type { MachineRun } from "./runs/machine-run.js";
 
 const YEAR_MS = 365 * 86_400_000;
 /** A long skip goes to a timer that has outlasted so many skips. */

@@ -5,7 +5,7 @@ import {
   describeMachine,
   type TransitionDescription,
   withDescendants,
-} from "../../tree/statechart/describe.js";
+} from "../../statechart/describe.js";
 
 /** The machine's transitions in the order of its chart. A copy with stand-ins has them in the same order. */
 export function transitionsOf(machine: AnyStateMachine): readonly AnyTransitionDefinition[] {

@@ -1,11 +1,11 @@
 /** The asks whose receivers the test does not run. They can only time out, so the report asks for their stand-ins. */
-import type { HeldPost } from "../../tree/node/machine/machine-probes.js";
+import type { HeldPost } from "../../machine-nodes/machine-probes.js";
 import { PARENT_TARGET } from "../../tree/protocol/machine-events.js";
 import { parentPath } from "../../tree/protocol/path.js";
 import { replyToOf } from "../../tree/protocol/reply.js";
 import { receiverOfAsk } from "./ask-outcomes.js";
 import type { MachineTestSettings } from "./options.js";
-import type { Member, RunMachines } from "./run-machines.js";
+import type { Member, RunMachines } from "./runs/run-machines.js";
 import { fullPathOf } from "./sendings.js";
 import { nameOf } from "./tested-machine.js";
 

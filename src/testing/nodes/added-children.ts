@@ -11,7 +11,7 @@ import {
   type Thresholds,
 } from "../../../machines/node/thresholds.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { ChildInfo } from "../../tree/node/owned-children/child-operations.js";
 import type { Visit } from "./model.js";
 

@@ -4,7 +4,7 @@
  */
 import { CommandError } from "../../base/errors.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { UserErrors } from "../user-errors.js";
 
 export function emitWithoutDocument(node: Node, core: NodeCore, errors: UserErrors): void {

@@ -4,7 +4,7 @@ import { InvalidOptionError } from "../../base/errors.js";
 import { callable, known, list, record } from "../../base/option-checks.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { Node, NodeExtension } from "../../tree/node/node.js";
+import type { Node, NodeExtension } from "../../node-api/node.js";
 import type { NodeOptions } from "../../tree/node/options/options.js";
 import { STATES } from "../../tree/protocol/messages.js";
 import type { Here } from "../world/simulated-world.js";

@@ -2,7 +2,7 @@
 import { InvalidOptionError } from "../../base/errors.js";
 import { createNode } from "../../create-node.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import { isPath, rootOf, splitTarget } from "../../tree/protocol/path.js";
 import type { Here } from "../world/simulated-world.js";
 import type { NodeTestOptions } from "./options.js";

@@ -1,6 +1,6 @@
 /** One node of a simulated tree, its process, and what became of both. */
 import type { EndReason } from "../../tree/node/core/events.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { SimulatedHost } from "../world/simulated-host.js";
 
 /** From when to when, milliseconds; Infinity while it lasts. */

@@ -4,7 +4,7 @@
  */
 import type { EndReason } from "../../tree/node/core/events.js";
 import { createNode } from "../../create-node.js";
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { ChildSpec, OwnedChildSpec } from "../../tree/node/options/child-options.js";
 import type { HandlerContext } from "../../tree/node/options/commands.js";
 import type { EpochStore, NodeOptions } from "../../tree/node/options/options.js";

@@ -1,5 +1,5 @@
 /** Watches that one_for_all and rest_for_one begin anew with every sibling concerned: none goes on as it was. */
-import type { Node } from "../../tree/node/node.js";
+import type { Node } from "../../node-api/node.js";
 import type { SimulatedProcess } from "./process.js";
 import type { SimulatedTree } from "./simulated-tree.js";
 

@@ -2,7 +2,7 @@
 import type { Subscription } from "../transport/transport.js";
 import type { NodeCore } from "./core/core.js";
 import { isFirstToLogConnection } from "./core/process-lines.js";
-import { witnessRootConnection } from "./operating/witness.js";
+import { witnessRootConnection } from "../../inspection/operating/witness.js";
 import type { NodeParts } from "./node-parts.js";
 
 /** Subscribes the node to its transport's connection changes and to its server's errors. */

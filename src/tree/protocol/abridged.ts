@@ -12,7 +12,7 @@ import {
   STATUSES,
   type StatusRequest,
 } from "./messages.js";
-import { UNDEFINED_PAYLOAD } from "./payload.js";
+import { UNDEFINED_PAYLOAD } from "./payloads/payload.js";
 
 const FAILED = STATUSES.indexOf("failed");
 

@@ -3,7 +3,7 @@ import { ACKS_MAX, isEpoch, isId, isMeta, isText, isUint, META_ENTRIES_MAX, NOTH
 import type { FieldType, Meta, Origin } from "./messages.js";
 import { plainView } from "./msgpack.js";
 import { isPath } from "./path.js";
-import { type Payload, payloadBytes } from "./payload.js";
+import { type Payload, payloadBytes } from "./payloads/payload.js";
 
 interface FieldFormat {
   toWire(value: unknown): unknown;

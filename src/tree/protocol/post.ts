@@ -4,7 +4,7 @@ import { propertyOf, textOf } from "../../base/mishaps.js";
 import { ALIAS, DROPPED, MISSED, REPLIES } from "./machine-events.js";
 import type { EventMessage, Message, Meta, UnknownMessage } from "./messages.js";
 import { parentPath, rootOf } from "./path.js";
-import { decodeOrNull, encodePayload, UNDEFINED_PAYLOAD } from "./payload.js";
+import { decodeOrNull, encodePayload, UNDEFINED_PAYLOAD } from "./payloads/payload.js";
 
 export const POST_EVENTS_MAX = 256;
 /** What a post takes in the heap beside its events, with its place in a lane. */

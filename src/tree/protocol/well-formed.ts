@@ -4,7 +4,7 @@
  * A decoder allocates what a length prefix claims: a few kilobytes of nested headers could ask for gigabytes. This walk
  * allocates nothing but a stack of at most `DEPTH_MAX` counters, and lets through only what this protocol uses.
  */
-import { BUFFER_FORMAT, BUFFER_TYPE } from "./buffers.js";
+import { BUFFER_FORMAT, BUFFER_TYPE } from "./payloads/buffers.js";
 export const DEPTH_MAX = 128;
 
 export interface WellFormedOptions {

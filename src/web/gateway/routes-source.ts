@@ -6,7 +6,7 @@ import type { App } from "../../app/api.js";
 import { type AppGetter, CLOSING } from "../../app/app-getter.js";
 import { whenAborted } from "../../base/async/abort.js";
 import { propertyOf, surface } from "../../base/mishaps.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { GatewaySettings } from "./options.js";
 import { Routes } from "./routes.js";
 

@@ -5,8 +5,8 @@ import { isName, NAME_RULE } from "../../../machines/workflows/records.js";
 import { asJson } from "../../../machines/workflows/typed-values.js";
 import { InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
 import { isBytes, isDate } from "../../base/realms.js";
-import { fits64Bits } from "../../tree/protocol/payload-encoder.js";
-import { expandsTooFar } from "../../tree/protocol/expanded-size.js";
+import { fits64Bits } from "../../tree/protocol/payloads/payload-encoder.js";
+import { expandsTooFar } from "../../tree/protocol/payloads/expanded-size.js";
 
 const JSON_DEPTH_MAX = 100;
 const KEPT_LENGTH_MAX = 2_000;

@@ -3,7 +3,7 @@ import type { StoredError } from "../../../machines/state/stored-error.js";
 import { exceedsBytes } from "../../../machines/state/value-size.js";
 import type { StepError } from "../../../machines/workflows/retry.js";
 import { propertyOf } from "../../base/mishaps.js";
-import { retryHintsOf, toStoredError } from "../../tree/protocol/stored-error.js";
+import { retryHintsOf, toStoredError } from "../../statechart/stored-error.js";
 import { copyJson } from "./json.js";
 
 /** Above what `toStoredError` produces. */

@@ -7,7 +7,7 @@ import type { Step } from "../../../machines/workflows/step.js";
 import { formerChildrenOf } from "../../../machines/workflows/unknown-outcome.js";
 import { WrongStateError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { intervalNow } from "../../base/time/manual-clock.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import type { StateManager, UserWrite } from "../state/state-manager.js";

@@ -7,7 +7,7 @@ import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { sleep } from "../../base/async/sleep.js";
 import { ExecutionError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { shortText } from "../definition/json.js";
 import type { Attempt } from "./attempt.js";
 import { completed, failedForGood } from "./executor.js";

@@ -7,7 +7,7 @@
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { sleepForLimit } from "../../base/async/sleep.js";
 import { CommandError } from "../../base/errors.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import { stepsContract, stepTimeoutsContract } from "./agents.js";

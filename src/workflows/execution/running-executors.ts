@@ -7,7 +7,7 @@ import { graceMsOf } from "../../../machines/state/grace-period.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import { followAborted } from "../../tree/node/core/aborted-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { intervalNow, isManual, pollAt, runAsWork } from "../../base/time/manual-clock.js";
 import type { AbortReason, Assignment, Surroundings } from "./executor.js";
 

@@ -4,7 +4,7 @@ import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { TaskFailedError } from "../../base/errors.js";
 import { shortened } from "../../base/mishaps.js";
 import { withdrawTask } from "../../tasks/tasks.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 
 /** The stored ends of release 0.5.0 have only these phrases, so `withdrawalIn` needs them unchanged. */
 const NO_WORKER = "its step is unrunnable: ";

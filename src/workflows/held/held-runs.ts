@@ -15,7 +15,7 @@ import { codeOf } from "../../base/mishaps.js";
 import { instrumentsOf } from "../../tree/node/core/endpoint-core.js";
 import { dataRecord } from "../../base/data-checks.js";
 import type { Meta } from "../../tree/protocol/messages.js";
-import { toStoredError } from "../../tree/protocol/stored-error.js";
+import { toStoredError } from "../../statechart/stored-error.js";
 import type { DeclaredWorkflow } from "../declarations/builder-types.js";
 import { isDeclaredWorkflow } from "../declarations/builder.js";
 import { headersIn, runActivity } from "../execution/measured-steps.js";

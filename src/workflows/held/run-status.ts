@@ -3,7 +3,7 @@ import type { Remedy } from "../../../machines/state/remedies.js";
 import type { RunStatus } from "../../../machines/workflows/lifecycles.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { attemptId } from "../execution/assignment.js";
 import { explainRun, findRun } from "../reading.js";
 import type { StateManager } from "../state/state-manager.js";

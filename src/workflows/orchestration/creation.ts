@@ -6,7 +6,7 @@ import type { Ancestry, RunChange, RunSummary, Values } from "../../../machines/
 import { Run } from "../../../machines/workflows/run.js";
 import { isTypedValue } from "../../../machines/workflows/typed-values.js";
 import { IdConflictError, InvalidOptionError, OrchestrationError } from "../../base/errors.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { resolve } from "../definition/catalog.js";
 import { checkVariables, toObject } from "../definition/definition-checks.js";
 import { boundedFields, countParts } from "../definition/json.js";

@@ -3,7 +3,7 @@ import type { Values } from "../../../machines/workflows/records.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { surface } from "../../base/mishaps.js";
 import { shutdownMsOf } from "../../tree/node/core/services.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { callable, delay, delayOrNone, positiveInteger, withMethods } from "../../base/option-checks.js";
 import type { Random } from "../../base/time/clock.js";
 import { anything, count, duration, fields } from "../definition/fields.js";

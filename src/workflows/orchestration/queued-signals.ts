@@ -12,8 +12,8 @@ import { decodeRecord, encodeRecord } from "../../../machines/workflows/typed-va
 import { OrchestrationError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { countLoss } from "../../tree/node/events/counted-losses.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import { countLoss } from "../../events/counted-losses.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { pendingCheck, type SignalValue } from "../declarations/checked-signal.js";
 import { wallMs } from "../execution/waiting.js";
 import {

@@ -15,7 +15,7 @@ import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { sleep } from "../../base/async/sleep.js";
 import { isManual } from "../../base/time/manual-clock.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { toStepError } from "../definition/step-error.js";
 import { Attempt, type AttemptPort } from "../execution/attempt.js";
 import type { AbortReason } from "../execution/executor.js";

@@ -19,7 +19,7 @@ import { onAbort } from "../../base/shared-listeners.js";
 import { invalidData } from "../../base/data-checks.js";
 import { WrongStateError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
 import type { DeclaredWorkflow } from "../declarations/builder-types.js";

@@ -10,7 +10,7 @@ import { propertyOf } from "../../base/mishaps.js";
 import { clientOf } from "../../coordination/client/client.js";
 import { STORE } from "../../coordination/host/store-pushes.js";
 import { stores } from "../../coordination/store/store.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import type { AwaitedRuns, EndingFilter } from "./state-manager.js";
 import { readHead, runKey } from "./store-layout.js";
 

@@ -5,7 +5,7 @@ import { UNDO_PREFIX, undoMarkOf } from "../../../machines/workflows/given-up.js
 import { type RunChange, type RunSummary, snapshotOf } from "../../../machines/workflows/records.js";
 import { InvalidOptionError, StateManagerError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
-import type { Endpoint } from "../../tree/node/node.js";
+import type { Endpoint } from "../../node-api/node.js";
 import { GroupCommit } from "../../base/async/group-commit.js";
 import { storeOperation } from "../../coordination/client/request-checks.js";
 import type { Store } from "../../coordination/store/store-api.js";

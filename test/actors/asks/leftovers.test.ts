@@ -1,8 +1,8 @@
 /** An ask that has ended leaves nothing in memory. */
 import { describe, expect, it } from "vitest";
 import { assign } from "xstate";
-import { openAsksOf } from "../../../src/tree/node/events/open-asks.js";
-import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
+import { openAsksOf } from "../../../src/events/open-asks.js";
+import { runtimeOf } from "../../../src/node-api/runtime-of.js";
 import { census } from "../../support/census.js";
 import { PATIENTLY } from "../../support/patience.js";
 import { machineOf } from "../three-kinds.js";

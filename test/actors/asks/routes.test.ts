@@ -13,7 +13,7 @@ import {
   type PassingCall,
   pool,
 } from "../../../src/index.js";
-import { Fleet } from "../../app/singleton-fleet.js";
+import { Fleet } from "../../app/singletons/singleton-fleet.js";
 import { askerOf, ASKERS, HOUR_MS, KINDS, pair, pairsOf, receiverOf, Scene } from "./kit.js";
 
 const DOUBLE = { type: "double", n: 21 };

@@ -9,7 +9,7 @@ import { testApp } from "../../../src/testing/index.js";
 import { Cluster, type ClusterOptions, range } from "../cluster/kit.js";
 import { quiet } from "./kit.js";
 import { enter, idsIn, member, memberMachine, say } from "./rooms-kit.js";
-import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
+import { runtimeOf } from "../../../src/node-api/runtime-of.js";
 import type { LiveMemory, ReplicaContext } from "../../../src/tree/node/core/replica-context.js";
 import type { NodeCore } from "../../../src/tree/node/core/core.js";
 

@@ -8,7 +8,7 @@ import { actorKind, actors } from "../../../src/actors.js";
 import { callCountsOf } from "../../../src/actors/cluster/calls/call-counts.js";
 import { sendToActor } from "../../../src/app.js";
 import { type Node, nodeOf, type PassingCall } from "../../../src/index.js";
-import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
+import { runtimeOf } from "../../../src/node-api/runtime-of.js";
 import { range } from "../cluster/kit.js";
 import { CREATE, tree } from "./kit.js";
 

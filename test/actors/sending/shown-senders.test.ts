@@ -9,9 +9,9 @@ import { callLive, liveKind, sendToActor } from "../../../src/app.js";
 import { type Node, sendToNode } from "../../../src/index.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { MACHINE_SEND } from "../../../src/tree/protocol/machine-events.js";
-import { encodePayload } from "../../../src/tree/protocol/payload.js";
+import { encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { Post } from "../../../src/tree/protocol/post.js";
-import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
+import { runtimeOf } from "../../../src/node-api/runtime-of.js";
 import { CREATE, note, sender, tree } from "./kit.js";
 
 type Tree = Awaited<ReturnType<typeof tree>>;

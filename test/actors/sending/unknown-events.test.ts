@@ -5,7 +5,7 @@ import { z } from "zod";
 import { actorKind, liveKind, sendToActor } from "../../../src/app.js";
 import { createNode, machineAt, sendToNode } from "../../../src/index.js";
 import { SimulatedWorld, testApp, testNode } from "../../../src/testing/index.js";
-import { judgeUnknownEvent } from "../../../src/tree/statechart/misspelt-events.js";
+import { judgeUnknownEvent } from "../../../src/statechart/misspelt-events.js";
 
 const handling = (...types: string[]): AnyStateMachine =>
   createMachine({ id: "zone", on: Object.fromEntries(types.map((type) => [type, { actions: () => {} }])) });

@@ -18,7 +18,7 @@ import {
 import { actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
 import { fromRow } from "../../../src/actors/shard/steps/record.js";
 import type { StoredActor } from "../../../src/actors/state/state.js";
-import { decodePayload } from "../../../src/tree/protocol/payload.js";
+import { decodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { Rig } from "./rig.js";
 
 class Rows {

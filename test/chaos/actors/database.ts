@@ -1,7 +1,7 @@
 /** The PostgreSQL of the actors' chaos run. It can fail over to a replica that lags, and tells what that has lost. */
 import { setTimeout as after } from "node:timers/promises";
-import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
-import { MovableAddress, queryOnce, startReplica } from "../../support/postgres-replica.js";
+import { findPostgres, type Postgres, startPostgres } from "../../support/servers/postgres.js";
+import { MovableAddress, queryOnce, startReplica } from "../../support/servers/postgres-replica.js";
 
 /** An event of an account, as its idempotency key records it. The key is committed together with the event. */
 export interface StoredEvent {

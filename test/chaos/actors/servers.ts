@@ -1,7 +1,7 @@
 /** The servers of the actors' chaos run: one NATS server and PostgreSQL, or three NATS servers with JetStream. */
 import { setTimeout as after } from "node:timers/promises";
-import { startNatsCluster } from "../../support/nats-cluster.js";
-import { type NatsServer, startNatsServer } from "../../support/nats-server.js";
+import { startNatsCluster } from "../../support/servers/nats-cluster.js";
+import { type NatsServer, startNatsServer } from "../../support/servers/nats-server.js";
 import { Database, type StoredEvent } from "./database.js";
 
 export const ACTOR_ENGINES = ["postgres", "jetstream"] as const;

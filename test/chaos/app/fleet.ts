@@ -3,7 +3,7 @@ import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process"
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { underHostName } from "../../support/containers.js";
+import { underHostName } from "../../support/servers/containers.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { within } from "../../support/within.js";
 import { type ProcessJournal, readJournals } from "../process-journal.js";

@@ -5,10 +5,10 @@ import { mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { signalChild } from "../../support/nats-server.js";
-import { findPostgres, type Postgres } from "../../support/postgres.js";
-import { queryOnce } from "../../support/postgres-replica.js";
-import { startTcpProxy, type TcpProxy } from "../../support/tcp-proxy.js";
+import { signalChild } from "../../support/servers/nats-server.js";
+import { findPostgres, type Postgres } from "../../support/servers/postgres.js";
+import { queryOnce } from "../../support/servers/postgres-replica.js";
+import { startTcpProxy, type TcpProxy } from "../../support/servers/tcp-proxy.js";
 
 const PASSWORD = "first";
 const POLL_MS = 50;

@@ -1,7 +1,7 @@
 /** The faults of a run with `--hosts`. Each outlasts the time in which the majority must serve again, and then heals. */
 import { rm } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { NatsOnHosts } from "../../support/servers-on-hosts.js";
+import type { NatsOnHosts } from "../../support/servers/servers-on-hosts.js";
 import type { Faults, Target } from "./faults.js";
 import type { Placement, Victim } from "./fleet.js";
 import { DATABASE_HOST, NATS_HOSTS, type Network, REPLICA_HOSTS, zoneServerOf } from "./network.js";

@@ -1,7 +1,7 @@
 /** The hosts of a run with `--hosts`: one for each replica and each server. */
 import { readFileSync } from "node:fs";
-import { Hosts } from "../../support/hosts.js";
-import { natsClusterOn, type NatsOnHosts } from "../../support/servers-on-hosts.js";
+import { Hosts } from "../../support/servers/hosts.js";
+import { natsClusterOn, type NatsOnHosts } from "../../support/servers/servers-on-hosts.js";
 import type { SetUp } from "./plan.js";
 
 export const REPLICA_HOSTS: readonly string[] = ["a", "b", "c"];

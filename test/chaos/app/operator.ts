@@ -6,7 +6,7 @@ import { type Caller, codeOf } from "./caller.js";
 import { DAY_MS, pick, RELEASES } from "./plan.js";
 import { checkout, payment, shipping } from "./purchase.js";
 import { type Action, PAUSED_TYPE } from "./records.js";
-import { OVERLOAD } from "./task-load.js";
+import { OVERLOAD } from "./loads/task-load.js";
 
 /** An interval that no release has. */
 const DECLARED_MS = 5_000;

@@ -5,22 +5,22 @@ import { seededRandom } from "fractal-tree/testing";
 import { ProcessJournal, readJournals } from "../process-journal.js";
 import { account, ACTORS, type Host, hostedBy, ledger } from "./application.js";
 import { Caller } from "./caller.js";
-import { startCheckpointLoad, wakeRemaining } from "./checkpoint-load.js";
-import { startCloudLoad, untilAllServe } from "./cloud-load.js";
-import { startHungLoad } from "./hung-load.js";
-import { startLiveLoad } from "./live-load.js";
-import { startImportLoad } from "./import-load.js";
+import { startCheckpointLoad, wakeRemaining } from "./loads/checkpoint-load.js";
+import { startCloudLoad, untilAllServe } from "./loads/cloud-load.js";
+import { startHungLoad } from "./loads/hung-load.js";
+import { startLiveLoad } from "./loads/live-load.js";
+import { startImportLoad } from "./loads/import-load.js";
 import { beat, probe, sendBurst, startLoad } from "./load.js";
 import { lookAtSettings, operate } from "./operator.js";
 import type { AppPlan, Release } from "./plan.js";
 import { Pod } from "./pod.js";
-import { payDuringCut, startPurchaseLoad } from "./purchase-load.js";
+import { payDuringCut, startPurchaseLoad } from "./loads/purchase-load.js";
 import { purchaseKind } from "./purchase.js";
 import type { Action, AppEvent } from "./records.js";
-import { startRoomLoad } from "./room-load.js";
-import { sendLargeEvents, startServiceLoad, untilServing } from "./service-load.js";
+import { startRoomLoad } from "./loads/room-load.js";
+import { sendLargeEvents, startServiceLoad, untilServing } from "./loads/service-load.js";
 import { readStored } from "./stored.js";
-import { createBlocking, startTaskLoad } from "./task-load.js";
+import { createBlocking, startTaskLoad } from "./loads/task-load.js";
 
 export interface ReplicaSettings {
   /** Unlike that of any other process of the run. */

@@ -1,9 +1,9 @@
 /** Reads what the application has stored, through the API of one replica and with SQL. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { queryOnce } from "../../support/postgres-replica.js";
+import { queryOnce } from "../../support/servers/postgres-replica.js";
 import { account, ACTORS, ledger } from "./application.js";
 import type { Caller } from "./caller.js";
-import { readCheckpointOwners } from "./checkpoint-load.js";
+import { readCheckpointOwners } from "./loads/checkpoint-load.js";
 import {
   type AppRecord,
   type Effect,

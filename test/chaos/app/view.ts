@@ -1,6 +1,6 @@
 /** Compares the view `tasks` with what the API says of each task. */
 import { isDeepStrictEqual } from "node:util";
-import { queryOnce } from "../../support/postgres-replica.js";
+import { queryOnce } from "../../support/servers/postgres-replica.js";
 import type { StoredTask } from "./records.js";
 
 interface ViewRow {

@@ -7,7 +7,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as after } from "node:timers/promises";
-import { startNatsServer } from "../../support/nats-server.js";
+import { startNatsServer } from "../../support/servers/nats-server.js";
 import type { EndedCall, Role } from "./program.js";
 
 export interface DeploysOptions extends Pick<Role, "callsPerSecond" | "direct" | "patienceMs"> {

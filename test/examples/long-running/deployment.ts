@@ -5,9 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { transformSync } from "esbuild";
 import { inject, type TestContext } from "vitest";
 import type { CodeBlock } from "../../../docs/site/code-blocks.js";
-import { startNatsServer } from "../../support/nats-server.js";
+import { startNatsServer } from "../../support/servers/nats-server.js";
 import { freePort } from "../../support/ports.js";
-import { findPostgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { Program } from "./program.js";
 
 /** Twice the longest default lease, which is the 12 s of tasks and locks. */

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { assert } from "vitest";
 import { eventually } from "../../support/eventually.js";
-import { signalChild } from "../../support/nats-server.js";
+import { signalChild } from "../../support/servers/nats-server.js";
 
 const PRELOAD = new URL("./early-signal.mjs", import.meta.url).href;
 

@@ -7,7 +7,7 @@ import { connectNats } from "fractal-tree/nats";
 import { tasks } from "fractal-tree/services";
 import { expect } from "vitest";
 import { freePort } from "../../support/ports.js";
-import { isRunning } from "../../tree/supervision/processes.js";
+import { isRunning } from "../../processes/processes.js";
 import type { Deployment } from "./deployment.js";
 import { errorsUnderLoad, untilWorking, wrongAnswers } from "./load.js";
 import type { Program } from "./program.js";

@@ -6,7 +6,7 @@ import { EMPTY_GRANT, isGranted, isPrefixGranted } from "../../../machines/grant
 import { REQUEST_RULES, refuseUngrantable } from "../../../machines/grants/request-rules.js";
 import { SCHEDULES } from "../../../machines/schedules/requests.js";
 import { SETTINGS } from "../../../machines/settings/requests.js";
-import { TREND_REQUEST } from "../../../machines/tasks/trend.js";
+import { TREND_REQUEST } from "../../../machines/tasks/reading/trend.js";
 
 const ROOT = new URL("../../..", import.meta.url);
 const SERVICE_OF_FOLDER: Record<string, string> = { schedules: SCHEDULES, settings: SETTINGS };

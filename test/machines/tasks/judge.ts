@@ -1,7 +1,7 @@
 /** What must hold of the board after every step, found by looking at everything: as the machine itself never does. */
 import type { Worker } from "../../../machines/tasks/board.js";
-import { missingLabel } from "../../../machines/tasks/fitting.js";
-import { type Gate, gateOf, gateWaitOf, linesAt } from "../../../machines/tasks/limit-lines.js";
+import { missingLabel } from "../../../machines/tasks/limits/fitting.js";
+import { type Gate, gateOf, gateWaitOf, linesAt } from "../../../machines/tasks/limits/limit-lines.js";
 import type { RateLimit } from "../../../machines/tasks/requests.js";
 import { isRate, limitsOf, type Stand, type Task } from "../../../machines/tasks/rows.js";
 import type { TaskBoard } from "./kit.js";

@@ -1,6 +1,6 @@
 /** Short ways to say what workers and tasks do. A worker `a` belongs to the client `a`, `a2` too. */
 import { Board, type BoardContext, type Worker } from "../../../machines/tasks/board.js";
-import type { TaskDescription } from "../../../machines/tasks/descriptions.js";
+import type { TaskDescription } from "../../../machines/tasks/reading/descriptions.js";
 import type {
   Assignment,
   TaskAnswer,
@@ -19,7 +19,7 @@ import {
   toLoad,
   toTask,
 } from "../../../machines/tasks/rows.js";
-import { fullNotice } from "../../../machines/tasks/short-forms.js";
+import { fullNotice } from "../../../machines/tasks/reading/short-forms.js";
 import { createTasks } from "../../../machines/tasks/tasks.js";
 import { LogHost } from "../log-host.js";
 

@@ -1,6 +1,6 @@
 /** What may happen to a board, at random. */
 import * as fc from "fast-check";
-import type { Capabilities, Needs } from "../../../machines/tasks/fitting.js";
+import type { Capabilities, Needs } from "../../../machines/tasks/limits/fitting.js";
 import { same } from "../log-host.js";
 import { judge } from "./judge.js";
 import { clientOf, TaskBoard } from "./kit.js";

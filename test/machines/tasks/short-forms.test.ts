@@ -8,7 +8,7 @@ import {
   shortAssignment,
   shortNotice,
   shortRequest,
-} from "../../../machines/tasks/short-forms.js";
+} from "../../../machines/tasks/reading/short-forms.js";
 
 it.each<TaskRequest>([
   { type: "task.complete", token: 7 },

@@ -1,6 +1,6 @@
 /** What the queue deletes for a site that is closed. */
 import { expect, test } from "vitest";
-import { SITE_ONLY } from "../../../machines/tasks/fitting.js";
+import { SITE_ONLY } from "../../../machines/tasks/limits/fitting.js";
 import type { TaskRequest } from "../../../machines/tasks/requests.js";
 import { TaskBoard } from "./kit.js";
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { StatelyInspectionEvent } from "@statelyai/inspect";
 import { expect, inject, onTestFinished, test } from "vitest";
 import { WebSocketServer } from "ws";
-import { startNatsServer } from "../../support/nats-server.js";
+import { startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 
 test("processes that share an inspector show each actor and each call once", async () => {

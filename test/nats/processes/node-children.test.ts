@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, inject, onTestFinished, test } from "vitest";
 import { createClient, machineAt } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
-import { signalChild, startNatsServer } from "../../support/nats-server.js";
+import { signalChild, startNatsServer } from "../../support/servers/nats-server.js";
 import type { LobbyContext, LobbySettings } from "./lobby-process.js";
 import { STEADY } from "./process-kit.js";
 

@@ -16,7 +16,7 @@ import type {
   StateChange,
   StopOptions,
 } from "../../../src/index.js";
-import { type NatsServer, startNatsServer } from "../../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import type { JournalEntry, Look, News, NodeDescription, Order, ProcessSettings } from "./node-process.js";
 

@@ -82,7 +82,7 @@ describe("two processes at one child's path", () => {
   });
 
   test.concurrent("each restarted at once when it loses: the incumbent stays, the newcomer is refused", async () => {
-    // Where the loser leaves in order it takes sixty of them, as in test/tree/node/duplicates.test.ts.
+    // Where the loser leaves in order it takes sixty of them, as in test/tree/node/membership/duplicates.test.ts.
     const parent = await parentOf("c", { handoverMs: 0 });
     const description = { path: "c.child", options: FAST };
     const { ends, incumbent, newcomer } = await rivalry(parent, description);

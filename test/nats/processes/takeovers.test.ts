@@ -5,7 +5,7 @@ import { expect, inject, test } from "vitest";
 import { createNode } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
 import { locks } from "../../../src/services.js";
-import { startNatsServer } from "../../support/nats-server.js";
+import { startNatsServer } from "../../support/servers/nats-server.js";
 
 const PROGRAM = join(inject("programs"), "test/nats/processes/candidate.js");
 

@@ -1,7 +1,7 @@
 /** The filter of actors, as operators type it into the dashboard or the command line. */
 import { expect, it } from "vitest";
 import { INDEX_TEXTS } from "../../../src/actors/cluster/filters.js";
-import { ACTOR_FILTER, countOptionsOf } from "../../../src/operations/observe/actor-filter.js";
+import { ACTOR_FILTER, countOptionsOf } from "../../../src/operations/observe/actors/actor-filter.js";
 import { checkParams } from "../../../src/operations/observe/params.js";
 
 const parsed = (given: object) => countOptionsOf(checkParams(ACTOR_FILTER, given));

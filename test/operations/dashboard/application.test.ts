@@ -8,7 +8,7 @@ import { sendToActor } from "../../../src/actors.js";
 import { actorKind, type App, fromTask, operation, startApp, task } from "../../../src/app.js";
 import { dashboard } from "../../../src/dashboard.js";
 import { recorder } from "../../app/shop.js";
-import { findPostgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { Stage } from "./stage.js";
 
 const MARKUP = "<img src=x>";

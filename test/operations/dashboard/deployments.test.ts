@@ -13,7 +13,7 @@ import { type Dashboard, dashboard, type DashboardOptions } from "../../../src/d
 import { createNode, machineAt, type Node } from "../../../src/index.js";
 import { listen } from "../../../src/operations/dashboard/listen.js";
 import { tasks } from "../../../src/services.js";
-import { startNatsServer } from "../../support/nats-server.js";
+import { startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { freePort } from "../../support/ports.js";
 import { requiredProgram } from "../../support/required-programs.js";

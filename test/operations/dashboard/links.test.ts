@@ -8,10 +8,10 @@ import { dashboard } from "../../../src/dashboard.js";
 import { createNode } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
 import { workSteps } from "../../../src/workflows.js";
-import { startNatsServer } from "../../support/nats-server.js";
+import { startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
-import { findPostgres, startPostgres } from "../../support/postgres.js";
-import { startTcpProxy } from "../../support/tcp-proxy.js";
+import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
+import { startTcpProxy } from "../../support/servers/tcp-proxy.js";
 import { Stage } from "./stage.js";
 
 const AT_OSLO = { needs: { site: "hq.oslo" } };

@@ -10,7 +10,7 @@ import { recorder } from "../../app/shop.js";
 import { runCli } from "../../cli/run-cli.js";
 import { eventually } from "../../support/eventually.js";
 import { PATIENCE_MS } from "../../support/patience.js";
-import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../../support/servers/postgres.js";
 import { Stage } from "./stage.js";
 
 const MARKUP = "<img src=x onerror=alert(1)>";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { App } from "../../../src/app.js";
 import { dashboard } from "../../../src/dashboard.js";
-import { findPostgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { SCREENSHOTS, Stage } from "./stage.js";
 import { crashChild, growQueue, keepBusy, placeOrder, startWebShop, visitor } from "./web-shop.js";
 

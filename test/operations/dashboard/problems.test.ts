@@ -9,7 +9,7 @@ import { dashboard } from "../../../src/dashboard.js";
 import { contract, executable, operation } from "../../../src/index.js";
 import { sequential } from "../../../src/workflows.js";
 import { PATIENCE_MS, PATIENTLY } from "../../support/patience.js";
-import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../../support/servers/postgres.js";
 import { Stage } from "./stage.js";
 import { crashChild, placeOrder, visitor, WEB_SHOP } from "./web-shop.js";
 

@@ -2,7 +2,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { patchedRows, type RowPatch, takeChanged, takeRemoved } from "../../../src/operations/dashboard/row-patches.js";
-import type { TreeRow } from "../../../src/tree/node/view/tree-view.js";
+import type { TreeRow } from "../../../src/inspection/view/tree-view.js";
 
 /** Any field but the path may be absent or undefined, so this also covers optional fields that rows get later. */
 const anyRow = fc.record(

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { type DashboardOptions, serveInspector } from "../../../src/dashboard.js";
 import { tasks } from "../../../src/services.js";
 import { freePort } from "../../support/ports.js";
-import { receivedBy, serveReceiver } from "./inspector-page.js";
+import { receivedBy, serveReceiver } from "./inspector/inspector-page.js";
 import { Stage, TOKEN } from "./stage.js";
 
 type Verdict = Awaited<ReturnType<NonNullable<DashboardOptions["authorize"]>>>;

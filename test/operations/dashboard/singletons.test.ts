@@ -6,7 +6,7 @@ import { checkTree } from "../../../src/cli/doctor/tree.js";
 import { dashboard } from "../../../src/dashboard.js";
 import { connectNats } from "../../../src/nats.js";
 import { PATIENCE_MS } from "../../support/patience.js";
-import { findPostgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { Stage } from "./stage.js";
 
 const stage = new Stage();

@@ -9,7 +9,7 @@ import { postgresState, workflows } from "../../../src/workflows.js";
 import { examined } from "../../cli/doctor-kit.js";
 import { runCli } from "../../cli/run-cli.js";
 import { PATIENCE_MS } from "../../support/patience.js";
-import { findPostgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
 

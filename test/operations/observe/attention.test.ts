@@ -12,7 +12,7 @@ import {
   task,
   workflow as declare,
 } from "../../../src/app.js";
-import type { Endpoint } from "../../../src/tree/node/node.js";
+import type { Endpoint } from "../../../src/node-api/node.js";
 import { LIMIT_MAX } from "../../../src/operations/observe/params.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { schedules } from "../../../src/services.js";

@@ -1,6 +1,6 @@
 /** Bulk actions on more runs than one page or one timeout holds. */
 import { expect, test } from "vitest";
-import { BULK_RUN_ACTIONS } from "../../../src/operations/observe/bulk-runs.js";
+import { BULK_RUN_ACTIONS } from "../../../src/operations/observe/runs/bulk-runs.js";
 import type { Source } from "../../../src/operations/observe/source.js";
 
 const RUNS = 25_000;

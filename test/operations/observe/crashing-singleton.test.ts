@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { TreeRow } from "../../../src/index.js";
 import { checkNodes } from "../../../src/operations/observe/problems/nodes.js";
-import type { Incident } from "../../../src/tree/protocol/incident.js";
+import type { Incident } from "../../../src/inspection/incident.js";
 
 function rowOf(replica: string, more: Partial<TreeRow>): TreeRow {
   return {

@@ -1,7 +1,7 @@
 /** What a queue says of tasks that wait for a link, and the problems that the tools make of it. */
 import { expect, test } from "vitest";
 import type { TaskAnswer, TaskRequest } from "../../../machines/tasks/requests.js";
-import { SITE_ONLY } from "../../../machines/tasks/fitting.js";
+import { SITE_ONLY } from "../../../machines/tasks/limits/fitting.js";
 import { linkTasks, startApp } from "../../../src/app.js";
 import { tasksHealth } from "../../../src/coordination/client/job-health.js";
 import { createNode, memoryLog } from "../../../src/index.js";
@@ -9,7 +9,7 @@ import { linkProblems } from "../../../src/operations/observe/problems/links.js"
 import { nodeProblems } from "../../../src/operations/observe/problems/nodes.js";
 import { hosting } from "../../../src/services.js";
 import { SimulatedWorld } from "../../../src/testing/index.js";
-import type { TreeRow } from "../../../src/tree/node/view/tree-view.js";
+import type { TreeRow } from "../../../src/inspection/view/tree-view.js";
 import { TaskBoard } from "../../machines/tasks/kit.js";
 
 const OSLO = { needs: { site: "node.oslo" } };

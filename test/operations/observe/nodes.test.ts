@@ -4,7 +4,7 @@ import { pool } from "../../../src/index.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { nodeProblems } from "../../../src/operations/observe/problems/nodes.js";
 import { locks, tasks } from "../../../src/services.js";
-import { operatedTree } from "../../tree/node/operated-tree.js";
+import { operatedTree } from "../../inspection/operated-tree.js";
 import { hostedTree } from "../../coordination/kit.js";
 
 const ADA = { who: "ada" };

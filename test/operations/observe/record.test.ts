@@ -6,7 +6,7 @@ import { Observer } from "../../../src/operations/observe/observer.js";
 import { hosting, tasks, workstreams } from "../../../src/services.js";
 import { workflows } from "../../../src/workflows.js";
 import { World } from "../../tree/node/kit.js";
-import { operatedTree } from "../../tree/node/operated-tree.js";
+import { operatedTree } from "../../inspection/operated-tree.js";
 
 const ADA = { who: "ada" };
 

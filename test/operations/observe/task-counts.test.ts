@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { startApp } from "../../../src/app.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
-import { findPostgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 
 const DAY_MS = 86_400_000;

@@ -14,7 +14,7 @@ import { connectNats } from "../../../src/nats.js";
 import { openTelemetryTraces } from "../../../src/opentelemetry.js";
 import { locks, task, tasks } from "../../../src/services.js";
 import { serveSteps, stepType, workflow, workflows, workSteps } from "../../../src/workflows.js";
-import { startNatsServer } from "../../support/nats-server.js";
+import { startNatsServer } from "../../support/servers/nats-server.js";
 import { measuredTree, openDoors } from "./kit.js";
 
 const exporter = new InMemorySpanExporter();

@@ -4,7 +4,7 @@ import { Relay } from "../../../benchmarks/app/relay.js";
 import { checkNotifications } from "../../../src/cli/doctor/notifications.js";
 import { withSession } from "../../../src/cli/storage.js";
 import { PATIENCE_MS } from "../../support/patience.js";
-import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../../support/servers/postgres.js";
 import { countedPool } from "../counted-pool.js";
 
 let server: Postgres;

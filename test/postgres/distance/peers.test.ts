@@ -1,7 +1,7 @@
 /** The lists of peers travel only when they have changed, and every change still arrives. */
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { Relay } from "../../../benchmarks/app/relay.js";
-import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
+import { runtimeOf } from "../../../src/node-api/runtime-of.js";
 import { directoryOf } from "../../../src/actors/directory/host-directory.js";
 import { actors, postgresActors } from "../../../src/actors.js";
 import { stores } from "../../../src/coordination/store/store.js";
@@ -13,7 +13,7 @@ import type { Peer } from "../../../src/workflows/state/state-manager.js";
 import { StoreSurvey } from "../../../src/workflows/state/store-survey.js";
 import { counter } from "../../app/shop.js";
 import { eventually } from "../../support/eventually.js";
-import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../../support/servers/postgres.js";
 import { countedPool } from "../counted-pool.js";
 
 const leaseMs = 600_000;

@@ -5,7 +5,7 @@ import { postgresActors } from "../../../src/actors.js";
 import { actorKind, type AppOptions, startApp } from "../../../src/app.js";
 import { postgresState } from "../../../src/workflows/state/postgres-state.js";
 import { counter, recorder } from "../../app/shop.js";
-import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, type Postgres, startPostgres } from "../../support/servers/postgres.js";
 import { countedPool } from "../counted-pool.js";
 
 /** Long, so that a busy machine adds little to the count. */

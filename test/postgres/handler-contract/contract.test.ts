@@ -17,7 +17,7 @@ import { openTelemetryTraces } from "../../../src/opentelemetry.js";
 import { testApp } from "../../../src/testing/index.js";
 import { recorder } from "../../app/shop.js";
 import { PATIENTLY } from "../../support/patience.js";
-import { findPostgres, startPostgres } from "../../support/postgres.js";
+import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { asEveryKind, type Context, type Kind, KINDS, type Policy } from "./kinds.js";
 
 const HOUR_MS = 3_600_000;

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { startApp } from "../../../src/app.js";
 import type { Finding } from "../../../src/cli/doctor/finding.js";
 import { checkRecovery } from "../../../src/cli/doctor/recovery.js";
-import { startPgBouncer } from "../../support/pgbouncer.js";
+import { startPgBouncer } from "../../support/servers/pgbouncer.js";
 import { managedServer } from "./server.js";
 
 it("finds fast recovery on with a list of hosts, and off for a replica behind a pooler", async () => {

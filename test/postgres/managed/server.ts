@@ -3,8 +3,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Pool, type PoolConfig } from "pg";
 import { onTestFinished } from "vitest";
-import { emptyServerFolder, findPostgres, type Postgres, runPostgres } from "../../support/postgres.js";
-import { startTcpProxy, type TcpProxy } from "../../support/tcp-proxy.js";
+import { emptyServerFolder, findPostgres, type Postgres, runPostgres } from "../../support/servers/postgres.js";
+import { startTcpProxy, type TcpProxy } from "../../support/servers/tcp-proxy.js";
 
 export interface ManagedServer {
   readonly postgres: Postgres;

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { APP_LEDGER } from "../../../src/app/storage/app-schema.js";
 import { Database, type DatabaseOptions } from "../../../src/base/postgres/database.js";
 import { eventually } from "../../support/eventually.js";
-import { startPgBouncer } from "../../support/pgbouncer.js";
+import { startPgBouncer } from "../../support/servers/pgbouncer.js";
 import { managedServer } from "./server.js";
 
 const HOUR_MS = 3_600_000;

@@ -4,7 +4,7 @@ import { createMachine, sendParent } from "xstate";
 import { z } from "zod";
 import { machineAt, pool, sendToNode } from "../../../src/index.js";
 import { CONFINED, MACHINE_SEND } from "../../../src/tree/protocol/machine-events.js";
-import { listener, stage } from "../../tree/machine-node/stage.js";
+import { listener, stage } from "../../machine-nodes/stage.js";
 
 const NODE_EVENTS = ["node.child", "node.childFailed", "node.document", "node.state"].map((type) => ({ type }));
 const [FIRST, LAST] = [{ type: "usage" }, { type: "node.lowStock" }];

@@ -5,8 +5,8 @@ import { hostContract } from "../../../src/coordination/host/host-contract.js";
 import { type Node, operation } from "../../../src/index.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { barriers, elections, locks, schedules, stores, task, type TaskContext, tasks } from "../../../src/services.js";
-import { confinedContract } from "../../../src/tree/node/routing/confinement.js";
-import { encodePayload } from "../../../src/tree/protocol/payload.js";
+import { confinedContract } from "../../../src/confinement/confinement.js";
+import { encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { workflows } from "../../../src/workflows.js";
 import { confinedTree, LEASE_MS, shopGrant, verdictOf } from "./kit.js";
 

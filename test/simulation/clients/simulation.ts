@@ -7,17 +7,17 @@ const known = (name: string, bug: string, edit: Edit): Mutation => ({ name, bug,
 
 const MUTATIONS = [
   known("client-unjudged", "the root never takes a client for dead", {
-    file: "src/tree/node/clients/client-desk.ts",
+    file: "src/clients/client-desk.ts",
     find: "this.#judge.judge(nowMs);",
     replace: "",
   }),
   known("client-unnamed", "a client's calls come from nobody", {
-    file: "src/tree/node/clients/client-desk.ts",
+    file: "src/clients/client-desk.ts",
     find: 'caller: ""',
     replace: "caller: null",
   }),
   known("view-gives-up", "a view does not ask again after a failure", {
-    file: "src/tree/node/view/branch.ts",
+    file: "src/inspection/view/branch.ts",
     find: "this.#questions.pause(() => this.ask(0))",
     replace: "this.#questions.stop()",
   }),

@@ -161,7 +161,7 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
     bug: "callsMax holds back no call",
     edits: [
       {
-        file: "src/tree/node/routing/confinement.ts",
+        file: "src/confinement/confinement.ts",
         find: "queue.callsMax = grant.callsMax;",
         replace: "queue.callsMax = Infinity;",
       },

@@ -1,7 +1,7 @@
 /** Speaks the host's contract directly, so that no check in a public client stands between a request and the root. */
 import { hostContract } from "../../../src/coordination/host/host-contract.js";
 import type { Node } from "../../../src/index.js";
-import { encodePayload } from "../../../src/tree/protocol/payload.js";
+import { encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { settle } from "./stage.js";
 
 export interface Reply {

@@ -10,8 +10,8 @@ import { type ScheduleRequest, SCHEDULES, type ScheduleSpec } from "../../../mac
 import { SETTINGS, type SettingsRequest } from "../../../machines/settings/requests.js";
 import type { StoreOperation, StoreRequest } from "../../../machines/store/requests.js";
 import type { TaskRequest, TaskWish } from "../../../machines/tasks/requests.js";
-import { shortRequest } from "../../../machines/tasks/short-forms.js";
-import type { TREND_REQUEST } from "../../../machines/tasks/trend.js";
+import { shortRequest } from "../../../machines/tasks/reading/short-forms.js";
+import type { TREND_REQUEST } from "../../../machines/tasks/reading/trend.js";
 import type { GroupSettings, WorkstreamRequest } from "../../../machines/workstreams/requests.js";
 import type { CheckpointRequest } from "../../../src/tasks/checkpoints/requests.js";
 import type { Dice } from "../fleet/dice.js";

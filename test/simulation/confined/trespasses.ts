@@ -2,9 +2,9 @@
 import { clientContract, hostContract, hostContractAt } from "../../../src/coordination/host/host-contract.js";
 import { locks, tasks } from "../../../src/services.js";
 import { exits } from "../../../src/tree/node/caller/exits.js";
-import { confinedContract } from "../../../src/tree/node/routing/confinement.js";
+import { confinedContract } from "../../../src/confinement/confinement.js";
 import { TICKET_REQUEST } from "../../../src/tree/protocol/direct.js";
-import { encodePayload } from "../../../src/tree/protocol/payload.js";
+import { encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import type { Loot } from "./outside.js";
 import { CALLABLE, EVERYTHING, REGION, ROOT } from "./plan.js";
 import { RawClient, type Reply, replyTo } from "./raw-client.js";

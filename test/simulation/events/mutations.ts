@@ -3,7 +3,7 @@ import type { Edit, Mutation } from "../mutations/mutation.js";
 
 const known = (name: string, bug: string, edit: Edit): Mutation => ({ name, bug, edits: [edit], withinSeeds: 200 });
 
-const EVENT_LINE = "src/tree/node/events/event-line.ts";
+const EVENT_LINE = "src/events/event-line.ts";
 
 export const EVENT_MUTATIONS: readonly Mutation[] = [
   known("repeat-is-taken", "a post that is repeated in a new session is taken again", {
@@ -22,12 +22,12 @@ export const EVENT_MUTATIONS: readonly Mutation[] = [
     replace: "this.#settle(Infinity);",
   }),
   known("posts-never-expire", "a post waits in its lane for ever", {
-    file: "src/tree/node/events/lane.ts",
+    file: "src/events/lane.ts",
     find: "&& this.#hasValidPost(nowMs)",
     replace: "&& this.posts.length > 0",
   }),
   known("miss-is-dropped", "a post that misses its singleton is dropped", {
-    file: "src/tree/node/events/aliased-events.ts",
+    file: "src/events/aliased-events.ts",
     find: "returning.posts.push(post);",
     replace: "",
   }),

@@ -30,12 +30,12 @@ export const FLEET_MUTATIONS: readonly Mutation[] = [
     replace: "uplink?.isOpen !== true || (known?.questions ?? 0) > 0",
   }),
   known("stop-ends-sites", "a supervisor's stop ends autonomous descendants", {
-    file: "src/tree/node/create-node.ts",
+    file: "src/nodes/create-node.ts",
     find: "spared: sparedNow()",
     replace: 'spared: "none"',
   }),
   known("shutdown-spares-sites", "an explicit shutdownTree leaves autonomous descendants running", {
-    file: "src/tree/node/create-node.ts",
+    file: "src/nodes/create-node.ts",
     find: "spared: sparedNow()",
     replace: 'spared: "unsupervised"',
   }),

@@ -3,7 +3,7 @@
  *
  * A wipe or a restore takes a site's audit log back too, so that log describes exactly the tasks that the site still has.
  */
-import type { TrailEntry } from "../../../machines/tasks/descriptions.js";
+import type { TrailEntry } from "../../../machines/tasks/reading/descriptions.js";
 import type { Place } from "./chain.js";
 import type { LinkRule } from "./rules.js";
 import { excuseFor } from "./unlisted-effects.js";

@@ -1,6 +1,6 @@
 /** One seed: a head office and confined sites send each other tasks under faults, come to rest, and are judged. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { TrailEntry } from "../../../machines/tasks/descriptions.js";
+import type { TrailEntry } from "../../../machines/tasks/reading/descriptions.js";
 import { seededRandom } from "../../../src/testing/world/prng.js";
 import { simulatedBacklog } from "../../tasks/backlog/simulation/simulated-backlog.js";
 import { SimulatedTable } from "../../tasks/backlog/simulation/simulated-table.js";

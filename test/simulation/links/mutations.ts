@@ -79,7 +79,7 @@ export const LINK_MUTATIONS: readonly Mutation[] = [
     bug: "waitMs still counts after a link has had the task",
     edits: [
       {
-        file: "machines/tasks/admission.ts",
+        file: "machines/tasks/limits/admission.ts",
         find: "waitMs === null || mayHaveCopy(board, task)",
         replace: "waitMs === null",
       },

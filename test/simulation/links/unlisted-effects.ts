@@ -1,5 +1,5 @@
 /** Says why a handler's work may go unlisted although its task was cancelled. */
-import type { TrailEntry } from "../../../machines/tasks/descriptions.js";
+import type { TrailEntry } from "../../../machines/tasks/reading/descriptions.js";
 
 /** As the manual promises. */
 const HANDLER_WAIT_MS = 10_000;

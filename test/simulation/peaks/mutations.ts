@@ -8,7 +8,7 @@ const NEVER_SKIPS: Edit = {
 };
 
 const BLAMES_WAITING: Edit = {
-  file: "src/tree/node/pools/member.ts",
+  file: "src/pools/member.ts",
   find: 'return code === "DEADLINE_EXCEEDED" ||',
   replace: "return",
 };

@@ -17,7 +17,7 @@ function known(
 }
 
 const SUPERVISOR = "machines/supervision/supervisor.ts";
-const MACHINE_TIMER = { file: "src/tree/statechart/actor-timers.ts", find: "entry, callback), delayMs)" };
+const MACHINE_TIMER = { file: "src/statechart/actor-timers.ts", find: "entry, callback), delayMs)" };
 
 export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
   known("task-loses-last-attempt", "a task is dead one attempt early", ["retries", "task attempts"], {
@@ -73,13 +73,13 @@ export const RELEASE_MUTATIONS: readonly ReleaseMutation[] = [
     "nodeChildren tells a finished child as down",
     ["lists", "kept jobs with wrong statuses"],
     {
-      file: "src/tree/node/children/child-runs.ts",
+      file: "src/events/child-runs.ts",
       find: 'this.#end(run, "done")',
       replace: 'this.#end(run, "down")',
     },
   ),
   known("events-reach-200-children", "a step's events reach only 200 targets", ["lists", "lost events to kept jobs"], {
-    file: "src/tree/node/machine/events/outbox.ts",
+    file: "src/machine-nodes/events/outbox.ts",
     find: "for (const lane of due)",
     replace: "for (const lane of due.slice(0, 200))",
   }),

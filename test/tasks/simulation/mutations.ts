@@ -141,14 +141,14 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug"> & { readonly withinS
   {
     name: "rate-by-one",
     bug: "one more handler starts in a window than may",
-    file: "machines/tasks/rate-limits.ts",
+    file: "machines/tasks/limits/rate-limits.ts",
     find: "used >= max",
     replace: "used > max",
   },
   {
     name: "rate-from-claim",
     bug: "a rate limit's window begins at the claim, before the handler starts",
-    file: "machines/tasks/rate-limits.ts",
+    file: "machines/tasks/limits/rate-limits.ts",
     find: "  board.starting.set(String(token), rateLimit);",
     replace: "  board.starting.set(String(token), rateLimit); beginWindow(board, token);",
   },
@@ -197,7 +197,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug"> & { readonly withinS
   {
     name: "dead-evicted",
     bug: "other ended tasks evict dead ones",
-    file: "machines/tasks/retention.ts",
+    file: "machines/tasks/limits/retention.ts",
     find: 'if (end[0][0] === "dead") archive(board, id, end, key);',
     replace: "if (false) archive(board, id, end, key);",
   },
@@ -260,7 +260,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug"> & { readonly withinS
   {
     name: "cause-dropped",
     bug: "a stored failure has no cause",
-    file: "src/tree/protocol/stored-error.ts",
+    file: "src/statechart/stored-error.ts",
     find: "...(cause !== undefined && { cause }), ",
     replace: "",
   },
@@ -281,14 +281,14 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug"> & { readonly withinS
   {
     name: "later-limits-ignored",
     bug: "a task that has passed one limit goes past the next, although that is full",
-    file: "machines/tasks/admission.ts",
+    file: "machines/tasks/limits/admission.ts",
     find: "return waitAt(board, task, gate, held);",
     replace: "if (held.length === 0) return waitAt(board, task, gate, held); else take(board, { ...limit, max: 99 });",
   },
   {
     name: "limits-deadlock",
     bug: "tasks that pass the same limits in different orders wait for each other",
-    file: "machines/tasks/admission.ts",
+    file: "machines/tasks/limits/admission.ts",
     find: "mayDeadlock(board, [gate, held]);",
     replace: "false;",
   },
@@ -302,7 +302,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug"> & { readonly withinS
   {
     name: "aged-tasks-starve-urgent",
     bug: "all tasks that have aged past a higher priority go before it",
-    file: "machines/tasks/urgency.ts",
+    file: "machines/tasks/limits/urgency.ts",
     find: "if (board.overtaken.get(rival.task) !== undefined) return rival;",
     replace: "",
   },

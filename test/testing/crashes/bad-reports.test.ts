@@ -2,7 +2,7 @@
 import { beforeAll, expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { type CrashReport, replayCrash } from "../../../src/testing/index.js";
-import { REPORT_LENGTH_MAX } from "../../../src/tree/crash/crash-report.js";
+import { REPORT_LENGTH_MAX } from "../../../src/statechart/crash/crash-report.js";
 import { crashOfChild } from "./crashed.js";
 
 const tillWith = (context: object) =>

@@ -2,9 +2,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { disclose, payload } from "../../../src/operations/observe/payloads.js";
-import { DataDecoder } from "../../../src/tree/crash/replay/data-decoder.js";
-import { MARKER } from "../../../src/tree/crash/crash-report.js";
-import { DataEncoder } from "../../../src/tree/crash/data-encoder.js";
+import { DataDecoder } from "../../../src/statechart/crash/replay/data-decoder.js";
+import { MARKER } from "../../../src/statechart/crash/crash-report.js";
+import { DataEncoder } from "../../../src/statechart/crash/data-encoder.js";
 import type { Fields } from "./crashed.js";
 
 function roundTrip(value: unknown, { lengthMax = 60_000, edit = (json: unknown): unknown => json } = {}) {

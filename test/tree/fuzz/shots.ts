@@ -4,7 +4,7 @@ import type { Epoch } from "../../../machines/node/epoch.js";
 import { encodeFrame } from "../../../src/tree/protocol/codec.js";
 import { LAYOUTS } from "../../../src/tree/protocol/layouts.js";
 import type { Message } from "../../../src/tree/protocol/messages.js";
-import { encodePayload } from "../../../src/tree/protocol/payload.js";
+import { encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { anyFrame, type Direction, type KnownFrame } from "../protocol/arbitraries.js";
 import { BLIND, type Knowledge, knowledgeOf, type Sent } from "./knowledge.js";
 

@@ -2,7 +2,7 @@
 import { encodeFrame } from "../../../src/tree/protocol/codec.js";
 import { type FieldType, LAYOUTS } from "../../../src/tree/protocol/layouts.js";
 import type { Message } from "../../../src/tree/protocol/messages.js";
-import { encodePayload } from "../../../src/tree/protocol/payload.js";
+import { encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 
 const INPUT = encodePayload("said", "input");
 

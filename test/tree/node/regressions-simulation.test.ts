@@ -3,7 +3,7 @@ import { formatEpoch } from "../../../machines/node/epoch.js";
 import { describe, expect, test } from "vitest";
 import { decodeFrame, encodeFrame } from "../../../src/tree/protocol/codec.js";
 import type { DownMessage, InitOpen, Message, ReadyAnnounce, UpMessage } from "../../../src/tree/protocol/messages.js";
-import { encodePayload } from "../../../src/tree/protocol/payload.js";
+import { encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { World } from "./kit.js";
 
 type Header = { readonly session?: string; readonly ack?: number; readonly credit?: number };

@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { HandlerError, machineAt } from "../../../src/index.js";
-import { stage } from "../machine-node/stage.js";
+import { stage } from "../../machine-nodes/stage.js";
 
 function leak(): never {
   throw new Error("cannot connect to postgres://app:hunter2@db/shop");

@@ -3,7 +3,7 @@ import { Packr } from "msgpackr";
 import { describe, expect, it } from "vitest";
 import { decodeFrame } from "../../../src/tree/protocol/codec.js";
 import { FRAME_OBJECTS_MAX } from "../../../src/tree/protocol/msgpack.js";
-import { decodePayload } from "../../../src/tree/protocol/payload.js";
+import { decodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { isWellFormed } from "../../../src/tree/protocol/well-formed.js";
 import { concat, repeat, survives } from "./bytes.js";
 

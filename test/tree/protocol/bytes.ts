@@ -4,7 +4,7 @@ import { UnsupportedPayloadError } from "../../../src/base/errors.js";
 import type { Decoded } from "../../../src/tree/protocol/codec.js";
 import { readCallFrame } from "../../../src/tree/protocol/fast-path.js";
 import { unpackFrame } from "../../../src/tree/protocol/general-path.js";
-import { decodePayload } from "../../../src/tree/protocol/payload.js";
+import { decodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { type Direction, DIRECTIONS } from "./arbitraries.js";
 
 /** Decodes by the general path, and throws if the fast path reads anything else from the bytes. */

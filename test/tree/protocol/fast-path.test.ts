@@ -9,7 +9,7 @@ import { packFrame, unpackFrame } from "../../../src/tree/protocol/general-path.
 import { LAYOUTS } from "../../../src/tree/protocol/layouts.js";
 import type { Message, StatusReport, StatusRequest } from "../../../src/tree/protocol/messages.js";
 import { packr } from "../../../src/tree/protocol/msgpack.js";
-import { toPayload } from "../../../src/tree/protocol/payload.js";
+import { toPayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { anyCallFrame, DIRECTIONS, FIELDS, frameOf, KINDS, messageOf, MISSING } from "./arbitraries.js";
 import { decodeByBothPaths } from "./bytes.js";
 

@@ -1,6 +1,6 @@
 /** A durable actor stores the same errors in each of its steps. */
 import { expect, it, vi } from "vitest";
-import { toStoredError } from "../../../src/tree/protocol/stored-error.js";
+import { toStoredError } from "../../../src/statechart/stored-error.js";
 
 /** Counts the searches of a regular expression in a long text. */
 function searchesIn(store: () => unknown): number {

@@ -3,14 +3,14 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { PayloadCopy } from "../../../src/tree/protocol/payload-copy.js";
+import { PayloadCopy } from "../../../src/tree/protocol/payloads/payload-copy.js";
 import {
   decodePayload,
   encodePayload,
   type Payload,
   payloadBytes,
   toPayload,
-} from "../../../src/tree/protocol/payload.js";
+} from "../../../src/tree/protocol/payloads/payload.js";
 
 const ROOM_BYTES = 16_384;
 

@@ -6,8 +6,13 @@ import { Packr } from "msgpackr";
 import { describe, expect, it } from "vitest";
 import { UnsupportedPayloadError } from "../../../src/base/errors.js";
 import { isMeta } from "../../../src/tree/protocol/fields.js";
-import { decodeValue } from "../../../src/tree/protocol/payload-decoder.js";
-import { decodePayload, encodeKept, encodePayload, UNDEFINED_PAYLOAD } from "../../../src/tree/protocol/payload.js";
+import { decodeValue } from "../../../src/tree/protocol/payloads/payload-decoder.js";
+import {
+  decodePayload,
+  encodeKept,
+  encodePayload,
+  UNDEFINED_PAYLOAD,
+} from "../../../src/tree/protocol/payloads/payload.js";
 import { UNREADABLE } from "../../../src/tree/protocol/reader.js";
 import { isWellFormed } from "../../../src/tree/protocol/well-formed.js";
 import { plain } from "./arbitraries.js";

@@ -1,7 +1,7 @@
 /** Written out, these values would take more memory than any machine has. */
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, memoryLog, memoryTransport } from "../../../src/index.js";
-import { decodePayload, encodePayload } from "../../../src/tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { hosting, stores, workstreams } from "../../../src/services.js";
 
 const TOO_LARGE = { code: "UNSUPPORTED_PAYLOAD", message: expect.stringContaining("refers to many times") };

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { HandlerError } from "../../../src/index.js";
-import { encodePayload } from "../../../src/tree/protocol/payload.js";
-import { retryHintsOf, toStoredError, withDataInMessages } from "../../../src/tree/protocol/stored-error.js";
+import { encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
+import { retryHintsOf, toStoredError, withDataInMessages } from "../../../src/statechart/stored-error.js";
 
 it("keeps causes and the parts of an AggregateError", () => {
   const refused = Object.assign(new Error("refused"), { code: "ECONNREFUSED" });

@@ -7,7 +7,7 @@ afterAll(() => vi.unstubAllEnvs());
 const { isNativeAccelerationEnabled, pack } = await import("msgpackr");
 const { decodeEndNotice, encodeEndNotice } = await import("../../../src/tree/protocol/end-notice.js");
 const { unpackChecked } = await import("../../../src/tree/protocol/msgpack.js");
-const { decodePayload, encodePayload } = await import("../../../src/tree/protocol/payload.js");
+const { decodePayload, encodePayload } = await import("../../../src/tree/protocol/payloads/payload.js");
 
 const CSV = `\uFEFFname;city\n${"Müller;Köln\n".repeat(20)}`;
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { encodeFrame } from "../../../src/tree/protocol/codec.js";
-import { UNDEFINED_PAYLOAD } from "../../../src/tree/protocol/payload.js";
+import { UNDEFINED_PAYLOAD } from "../../../src/tree/protocol/payloads/payload.js";
 import { broadcastFrame, decodeCarried } from "../../../src/tree/session/frame-letter.js";
 import { World } from "../node/kit.js";
 

@@ -4,7 +4,7 @@ import { decodeFrame } from "../../../src/tree/protocol/codec.js";
 import { decodeEndNotice } from "../../../src/tree/protocol/end-notice.js";
 import { type Origin, type Frame, STATES, STATUSES } from "../../../src/tree/protocol/messages.js";
 import { parentPath } from "../../../src/tree/protocol/path.js";
-import { decodePayload } from "../../../src/tree/protocol/payload.js";
+import { decodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 

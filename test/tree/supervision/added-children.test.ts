@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { type AnyStateMachine, createMachine } from "xstate";
 import { createNode, DependencyDownError, type Node, type StartContext } from "../../../src/index.js";
-import { stage } from "../machine-node/stage.js";
+import { stage } from "../../machine-nodes/stage.js";
 
 type Options = Parameters<ReturnType<typeof stage>["add"]>[1];
 type Added = Parameters<Node["startChild"]>[0];

@@ -1,7 +1,7 @@
 /** A change of one child does not scan its siblings, and the sums that replace the scans stay right. */
 import { describe, expect, test } from "vitest";
 import { createNode, type Node, type StartContext } from "../../../src/index.js";
-import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
+import { runtimeOf } from "../../../src/node-api/runtime-of.js";
 import { World } from "../node/kit.js";
 import { decisionsOf, declared, hosted, only } from "./kit.js";
 

@@ -4,7 +4,7 @@ import { createMachine } from "xstate";
 import { coordinationMachine } from "../../../machines/node/coordination.js";
 import { createNode, type Node, type StartContext } from "../../../src/index.js";
 import { ChildLink } from "../../../src/tree/node/children/child-link.js";
-import { MachineHistory } from "../../../src/tree/node/machine/views/history.js";
+import { MachineHistory } from "../../../src/machine-nodes/views/history.js";
 import { Uplink } from "../../../src/tree/node/parent/uplink.js";
 import { record, World } from "../node/kit.js";
 

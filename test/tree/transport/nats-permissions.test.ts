@@ -1,4 +1,4 @@
-/** The lists of natsPermissions, as text; what a server makes of them is tested in test/nats/permissions.test.ts. */
+/** The lists of natsPermissions, as text; what a server makes of them is tested in test/nats/permissions/permissions.test.ts. */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { InvalidOptionError, InvalidPathError } from "../../../src/base/errors.js";

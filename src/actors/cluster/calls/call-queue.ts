@@ -3,7 +3,7 @@
  * the queue, and because most queues hold one call, for which a set costs several times as much.
  */
 import { LinkedList } from "../../../../machines/state/linked-list.js";
-import { claimBytesOf } from "../../../tree/statechart/sender-claims.js";
+import { claimBytesOf } from "../../../statechart/sender-claims.js";
 import type { ActorOperation } from "../messages.js";
 import type { ActorShedder } from "./actor-shedder.js";
 import { type AnsweredRequest, BatchLimit } from "./batch-limit.js";

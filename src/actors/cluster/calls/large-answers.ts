@@ -6,7 +6,7 @@
 import { propertyOf } from "../../../base/mishaps.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import { isUint } from "../../../tree/protocol/fields.js";
-import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../../tree/protocol/payloads/payload.js";
 import { randomId } from "../../../base/time/clock.js";
 import type { AnswerPart, HostOperation, PartRequest, Reply } from "../messages.js";
 import type { Attempt, AttemptOptions, Router } from "./router.js";

@@ -4,7 +4,7 @@ import type { WaitOptions } from "../../../base/async/deadline.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import type { OwnCalls } from "../../../tree/node/core/own-calls.js";
 import { abortSignal, delay } from "../../../base/option-checks.js";
-import type { Payload } from "../../../tree/protocol/payload.js";
+import type { Payload } from "../../../tree/protocol/payloads/payload.js";
 import type { Timer } from "../../../base/time/clock.js";
 import type { ActorOperation, RequestItem } from "../messages.js";
 

@@ -20,7 +20,7 @@ import { propertyOf, textOf, toError } from "../../../base/mishaps.js";
 import { actorOperation, type KindListing } from "../../directory/protocol.js";
 import { type DeathEvidence, deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
-import { type Sender, senderOf } from "../../../tree/statechart/step-marks.js";
+import { type Sender, senderOf } from "../../../statechart/steps/step-marks.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Shard } from "../../shard/shard.js";
 import { askDirectory, inBackground, isTransient } from "../directory-client.js";

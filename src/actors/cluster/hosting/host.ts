@@ -6,7 +6,7 @@ import { addService } from "../../../tree/node/core/services.js";
 import { deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import { directoryOf } from "../../directory/host-directory.js";
 import { directoryEvents } from "../../directory/protocol.js";
-import type { Endpoint } from "../../../tree/node/node.js";
+import type { Endpoint } from "../../../node-api/node.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
 import { atLeast, delay, known, list, positiveInteger, record } from "../../../base/option-checks.js";
 import { checkHandoffServices } from "../../handoffs/services.js";

@@ -3,10 +3,10 @@ import type { HostConflict, HostRejection } from "../../../../machines/actors/ho
 import { ActorError } from "../../../base/errors.js";
 import { codeOf, shortened, textOf, toError } from "../../../base/mishaps.js";
 import { addServiceToCore } from "../../../tree/node/core/services.js";
-import { offerDirectly } from "../../../tree/node/direct/offers.js";
+import { offerDirectly } from "../../../pools/direct/offers.js";
 import { actorOperation } from "../../directory/protocol.js";
 import type { PreparedHandler } from "../../../tree/node/handlers/executor.js";
-import type { Endpoint } from "../../../tree/node/node.js";
+import type { Endpoint } from "../../../node-api/node.js";
 import { rootOf } from "../../../tree/protocol/path.js";
 import { handoffPort } from "../../handoffs/services.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
@@ -16,7 +16,7 @@ import type { MessagePort, ShardLimits, ShardObserver, ShardStats } from "../../
 import { Shard } from "../../shard/shard.js";
 import { Tracing } from "../../shard/tracing.js";
 import type { KindStore, ShardStore } from "../../state/state.js";
-import { senderOf } from "../../../tree/statechart/step-marks.js";
+import { senderOf } from "../../../statechart/steps/step-marks.js";
 import { hasDeparted } from "./departures.js";
 import { inBackground } from "../directory-client.js";
 import { withinGeneration } from "../storage/generations.js";

@@ -5,7 +5,7 @@
  * AC2. Other chunks stay in the actor's buffer until an answer has room, so a slow caller holds few of them.
  */
 import { LinkedSet } from "../../../base/linked-map.js";
-import { encodeKept } from "../../../tree/protocol/payload.js";
+import { encodeKept } from "../../../tree/protocol/payloads/payload.js";
 import type { Shard } from "../../shard/shard.js";
 import { type StepKey, stepKeyOf, type StepMark } from "../../shard/steps/step-mark.js";
 import type { StreamEntry } from "../../shard/streams/stream-buffer.js";

@@ -1,5 +1,5 @@
 /** What a replica's feed tells the other replicas that use rooms. Each item is one change of a watch session. */
-import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../../tree/protocol/payloads/payload.js";
 import type { Result } from "../messages.js";
 
 export { ROOMS_KIND } from "../../directory/live-protocol.js";

@@ -1,6 +1,6 @@
 /** Who is in which room, in all replicas. A change takes constant time; a room is sorted when it is read. */
 import { ownCopy } from "../../../base/own-copy.js";
-import { decodePayload } from "../../../tree/protocol/payload.js";
+import { decodePayload } from "../../../tree/protocol/payloads/payload.js";
 import { compareIds } from "../../state/names.js";
 import type { RoomMember } from "../api.js";
 import { keyOf, type RoomSize } from "../messages.js";

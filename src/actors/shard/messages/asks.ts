@@ -4,8 +4,8 @@
  */
 import type { AnyEventObject } from "xstate";
 import { isPlainPrototype } from "../../../base/realms.js";
-import { sendReply } from "../../../tree/node/machine/asks/send-reply.js";
-import { decodeOrNull } from "../../../tree/protocol/payload.js";
+import { sendReply } from "../../../machine-nodes/asks/send-reply.js";
+import { decodeOrNull } from "../../../tree/protocol/payloads/payload.js";
 import {
   addressOf,
   errorIn,
@@ -18,7 +18,7 @@ import {
   replyToOf,
   unsendable,
 } from "../../../tree/protocol/reply.js";
-import { surround } from "../../../tree/statechart/host.js";
+import { surround } from "../../../statechart/host.js";
 import type { OutgoingMessage } from "../../kind/messenger.js";
 import type { ActorAddress } from "../../kind/views.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
@@ -26,7 +26,7 @@ import type { StepResult } from "../../statechart/durable-actor.js";
 import type { ActorRecord } from "../steps/record.js";
 import type { Cause, Step } from "../steps/steps.js";
 import { type EncodedMessage, encodeOutgoing, peekMessage, type Undeliverable, withoutMarks } from "./messages.js";
-import { machineNameOf } from "../../../tree/statechart/step-marks.js";
+import { machineNameOf } from "../../../statechart/steps/step-marks.js";
 
 export function contains(bytes: Uint8Array, text: string): boolean {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(text);

@@ -1,7 +1,7 @@
 /** Tells the subscribers of an actor of its committed revisions, and of a pause or its end. */
 import type { AnyEventObject } from "xstate";
 import { callUser, surface, toError } from "../../../base/mishaps.js";
-import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../../tree/protocol/payloads/payload.js";
 import type { ActorChange } from "../../kind/views.js";
 import type { ShardContext } from "../context.js";
 import type { ActorRecord } from "../steps/record.js";

@@ -1,5 +1,5 @@
 /** The inputs that wait for one actor, in order. It bounds what the actor's callbacks and observables may add. */
-import { encodePayload } from "../../../tree/protocol/payload.js";
+import { encodePayload } from "../../../tree/protocol/payloads/payload.js";
 import type { Input } from "../steps/steps.js";
 
 interface Entry {

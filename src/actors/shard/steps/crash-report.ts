@@ -7,7 +7,7 @@
  */
 import type { AnyEventObject } from "xstate";
 import { ClearedJson } from "../../../base/logging/safe-fields.js";
-import { makeReport } from "../../../tree/crash/make-report.js";
+import { makeReport } from "../../../statechart/crash/make-report.js";
 import { messageChecks } from "../../kind/message-checks.js";
 import type { ActorPause } from "../../kind/views.js";
 import { type StepInput, toFailure } from "../../statechart/durable-actor.js";

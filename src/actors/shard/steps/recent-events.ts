@@ -1,10 +1,10 @@
 /** The latest events of an actor. They stay encoded, because each commit writes all of them and few calls read them. */
 import type { StateValue } from "xstate";
 import { shardOf } from "../../../../machines/actors/placement.js";
-import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
+import { decodePayload, encodePayload } from "../../../tree/protocol/payloads/payload.js";
 import { survey } from "../../../tree/protocol/well-formed.js";
 import { Writer } from "../../../tree/protocol/writer.js";
-import type { Sender } from "../../../tree/statechart/step-marks.js";
+import type { Sender } from "../../../statechart/steps/step-marks.js";
 import { KEPT_SLAB_BYTES } from "../../statechart/snapshot-codec.js";
 import type { StepSource } from "../../kind/views.js";
 

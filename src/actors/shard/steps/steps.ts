@@ -2,7 +2,7 @@
 import type { AnyEventObject } from "xstate";
 import type { Settlers } from "../../../base/async/settlers.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
-import type { Sender } from "../../../tree/statechart/step-marks.js";
+import type { Sender } from "../../../statechart/steps/step-marks.js";
 import type { Effect } from "../../statechart/durable-logic.js";
 import type { InvocationReport } from "../../statechart/invocation.js";
 import type { ActorPath } from "../../statechart/snapshot-codec.js";

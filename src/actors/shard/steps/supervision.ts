@@ -10,7 +10,7 @@ import {
   retryHintsOf,
   toStoredError,
   withDataInMessages,
-} from "../../../tree/protocol/stored-error.js";
+} from "../../../statechart/stored-error.js";
 import type { StepFailure } from "../../statechart/step-failure.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { loggedReport } from "./crash-report.js";

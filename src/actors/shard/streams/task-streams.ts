@@ -5,7 +5,7 @@
 import type { AnyEventObject } from "xstate";
 import { digestOf } from "../../../base/digest.js";
 import type { ChunkBatch } from "../../../tasks/worker/chunk-sender.js";
-import { decodePayload } from "../../../tree/protocol/payload.js";
+import { decodePayload } from "../../../tree/protocol/payloads/payload.js";
 import { invocationName } from "../../statechart/durable-persist.js";
 import type { ActorRecord } from "../steps/record.js";
 import type { StepKey } from "../steps/step-mark.js";

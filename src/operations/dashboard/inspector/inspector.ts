@@ -1,7 +1,7 @@
 /** Serves a page that has Stately's inspector in a frame, and feeds it with a tree. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidOptionError } from "../../../base/errors.js";
-import type { Endpoint } from "../../../tree/node/node.js";
+import type { Endpoint } from "../../../node-api/node.js";
 import { flag, known, positiveInteger, record, withMethods } from "../../../base/option-checks.js";
 import { assertPath, rootOf } from "../../../tree/protocol/path.js";
 import { Admission } from "../admission.js";

@@ -1,7 +1,7 @@
 /** What the readers of nodes' machines, live actors and durable actors hand to the inspector, in one form. */
 import type { StateValue } from "xstate";
-import type { MachineChart } from "../../../tree/statechart/describe.js";
-import type { StepRecord } from "../../../tree/statechart/step-record.js";
+import type { MachineChart } from "../../../statechart/describe.js";
+import type { StepRecord } from "../../../statechart/steps/step-record.js";
 import { disclose, payload, type PayloadPolicy } from "../../observe/payloads.js";
 import type { OffsetRange } from "../../observe/machine-sequence/clocks.js";
 

@@ -4,9 +4,9 @@
  */
 import { textOf } from "../../../base/mishaps.js";
 import type { Clock } from "../../../base/time/clock.js";
-import { type CrashedRun, crashingStepOf, RUNS_MAX } from "../../../tree/crash/evidence.js";
-import type { DetailQuestion, MachineDetail, StepCursor } from "../../../tree/node/machine/views/operations.js";
-import type { InnerMachine, StepRecord } from "../../../tree/statechart/step-record.js";
+import { type CrashedRun, crashingStepOf, RUNS_MAX } from "../../../statechart/crash/evidence.js";
+import type { DetailQuestion, MachineDetail, StepCursor } from "../../../machine-nodes/views/operations.js";
+import type { InnerMachine, StepRecord } from "../../../statechart/steps/step-record.js";
 import { crashedRunsOf } from "../../observe/crashes.js";
 import { disclose, type PayloadPolicy } from "../../observe/payloads.js";
 import { narrowed, type OffsetRange, offsetRange } from "../../observe/machine-sequence/clocks.js";

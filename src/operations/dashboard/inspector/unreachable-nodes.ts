@@ -4,7 +4,7 @@
  * or if it does not return in time.
  */
 import { isAvailableState } from "../../../../machines/node/available.js";
-import type { TreeRow, TreeView } from "../../../tree/node/view/tree-view.js";
+import type { TreeRow, TreeView } from "../../../inspection/view/tree-view.js";
 import { parentPath } from "../../../tree/protocol/path.js";
 
 /** How long a node may take to join a parent that is back. */

@@ -4,7 +4,7 @@
  * One without such siblings, such as a transition to a child or without a target, is a line of text in its source.
  */
 import { graphlib, layout } from "@dagrejs/dagre";
-import type { MachineChart, StateDescription, TransitionDescription } from "../../../tree/statechart/describe.js";
+import type { MachineChart, StateDescription, TransitionDescription } from "../../../statechart/describe.js";
 
 export interface Point {
   readonly x: number;

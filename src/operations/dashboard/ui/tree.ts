@@ -1,6 +1,6 @@
 /** The tree as the stream has told it. */
 import { signal } from "@preact/signals";
-import type { TreeRow } from "../../../tree/node/view/tree-view.js";
+import type { TreeRow } from "../../../inspection/view/tree-view.js";
 import { patchedRows } from "../row-patches.js";
 import type { RowsEvent } from "../wire.js";
 

@@ -1,5 +1,5 @@
 /** Measures the clocks of the nodes that host durable actors, whose own answers do not say what time it is. */
-import { nodeOperations } from "../../../tree/node/operating/node-operations.js";
+import { nodeOperations } from "../../../inspection/operating/node-operations.js";
 import type { Source } from "../source.js";
 import { narrowed, type OffsetRange, offsetRange } from "./clocks.js";
 

@@ -1,7 +1,7 @@
 /** Finds durable actors that cannot continue until an operator acts, and their dead letters. */
 import { compareVersions } from "../../../../machines/actors/versions.js";
 import { codeOf, textOf } from "../../../base/mishaps.js";
-import { ACTOR_READINGS, handleOf } from "../actors.js";
+import { ACTOR_READINGS, handleOf } from "../actors/actors.js";
 import type { Source } from "../source.js";
 import { counted } from "../words.js";
 import { ifAny, named, NAMED_MAX, type Problem, type Report } from "./problem.js";

@@ -4,8 +4,8 @@
  */
 import { isAvailableState } from "../../../../machines/node/available.js";
 import { describeHandler } from "../../../tree/node/core/abandoned-handlers.js";
-import { type NodeDetail, nodeOperations } from "../../../tree/node/operating/node-operations.js";
-import type { TreeRow } from "../../../tree/node/view/tree-view.js";
+import { type NodeDetail, nodeOperations } from "../../../inspection/operating/node-operations.js";
+import type { TreeRow } from "../../../inspection/view/tree-view.js";
 import type { Source } from "../source.js";
 import { counted } from "../words.js";
 import { named, type Problem, type Report } from "./problem.js";

@@ -8,7 +8,7 @@ import type { RunSummary } from "../../../../machines/workflows/records.js";
 import { mayUndo } from "../../../../machines/workflows/undo-steps.js";
 import type { WorkflowState } from "../../../../machines/workflows/views.js";
 import type { RunQuery } from "../../../workflows/state/state-manager.js";
-import { declaredId } from "../step-id.js";
+import { declaredId } from "../runs/step-id.js";
 
 export interface RunReader {
   list(query: RunQuery): Promise<readonly RunSummary[]>;

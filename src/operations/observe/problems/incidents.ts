@@ -3,8 +3,8 @@
  * events. These are over, and no action undoes them, so each is a warning for a while. It runs in browsers, too.
  */
 import { spokenDuration } from "../../../../machines/state/spoken-duration.js";
-import { givenUpActorOf } from "../../../tree/protocol/given-up-actor.js";
-import type { Incident } from "../../../tree/protocol/incident.js";
+import { givenUpActorOf } from "../../../inspection/given-up-actor.js";
+import type { Incident } from "../../../inspection/incident.js";
 import { CRASHED } from "../../../tree/protocol/machine-events.js";
 import { crashOriginOf } from "../crash-origin.js";
 import { NAMED_MAX, type Problem } from "./problem.js";

@@ -1,6 +1,6 @@
 /** Finds the links of `linkTasks` that are down or rejected. Any number of sites gives one problem of each sort. */
-import type { LinkHealth } from "../../../../machines/tasks/descriptions.js";
-import type { TreeRow } from "../../../tree/node/view/tree-view.js";
+import type { LinkHealth } from "../../../../machines/tasks/reading/descriptions.js";
+import type { TreeRow } from "../../../inspection/view/tree-view.js";
 import type { Source } from "../source.js";
 import { counted, isOffline } from "../words.js";
 import { named, type Problem } from "./problem.js";

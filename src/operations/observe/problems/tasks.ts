@@ -1,7 +1,7 @@
 /** Finds tasks that have failed or cannot run, and the limits that hold up the queue. */
 import { spokenDuration } from "../../../../machines/state/spoken-duration.js";
-import type { RetryingTasks, TasksHealth, TasksStats } from "../../../../machines/tasks/descriptions.js";
-import { isNearlyFull } from "../../../../machines/tasks/health.js";
+import type { RetryingTasks, TasksHealth, TasksStats } from "../../../../machines/tasks/reading/descriptions.js";
+import { isNearlyFull } from "../../../../machines/tasks/reading/health.js";
 import { COMPLETED_LATE } from "../../../../machines/tasks/links/tables.js";
 import { LIMIT_MAX } from "../params.js";
 import type { Source } from "../source.js";

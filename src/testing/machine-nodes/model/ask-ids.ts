@@ -1,5 +1,5 @@
 /** Gives out the ids of the asks that one step of the model begins: the lowest ones that its first state does not mention. */
-import { COUNTED_ID } from "../run-asks.js";
+import { COUNTED_ID } from "../runs/run-asks.js";
 import type { ModelState } from "./state.js";
 import { textOfValue } from "./value-text.js";
 

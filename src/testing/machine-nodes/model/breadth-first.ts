@@ -1,5 +1,5 @@
 /** Tries the model's shortest paths first. A path has at most `DEVIATIONS_MAX` deviations, as on real nodes. */
-import { DEVIATIONS_MAX } from "../race-steps.js";
+import { DEVIATIONS_MAX } from "../races/race-steps.js";
 import type { Move } from "./moves.js";
 import type { Visit, Visits } from "./visits.js";
 

@@ -5,10 +5,10 @@
 import type { AnyActor, AnyEventObject } from "xstate";
 import { propertyOf } from "../../../base/mishaps.js";
 import { isHoldLock } from "../../../coordination/locks/state-lock.js";
-import { nodeChildren } from "../../../tree/node/machine/node-children.js";
-import { isAskLogic } from "../../../tree/statechart/ask-snapshot.js";
-import { STAYS_IN_TREE } from "../../../tree/statechart/logic.js";
-import { hasType } from "../../../tree/statechart/untyped-events.js";
+import { nodeChildren } from "../../../machine-nodes/node-children.js";
+import { isAskLogic } from "../../../statechart/ask-snapshot.js";
+import { STAYS_IN_TREE } from "../../../statechart/logic.js";
+import { hasType } from "../../../statechart/guards/untyped-events.js";
 import type { MachineTestSettings } from "../options.js";
 import { nameOf } from "../tested-machine.js";
 import type { Asks } from "./asks.js";

@@ -4,7 +4,7 @@
  *
  * Those with the fewest inputs come first. Arrivals do not count, because only the oldest call can arrive (ROU1).
  */
-import { wouldTake } from "../race-held-call.js";
+import { wouldTake } from "../races/race-held-call.js";
 import type { Move } from "./moves.js";
 import type { Call } from "./state.js";
 import { restoreOutside } from "./value-text.js";

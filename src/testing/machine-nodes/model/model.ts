@@ -1,12 +1,12 @@
 /** The model of one tested tree: its first state, the moves from each state, and what `check` sees after a move. */
-import { machinesOfStarters } from "../../../tree/node/machine/children.js";
-import { type MachineHost, machineHostOf } from "../../../tree/node/machine/host.js";
-import type { Node } from "../../../tree/node/node.js";
+import { machinesOfStarters } from "../../../machine-nodes/children.js";
+import { type MachineHost, machineHostOf } from "../../../machine-nodes/host.js";
+import type { Node } from "../../../node-api/node.js";
 import { lastToken } from "../../../tree/protocol/path.js";
-import { type MachineView, viewOf } from "../../../tree/statechart/view.js";
-import { type MachineRun, SETTLE_MS } from "../machine-run.js";
+import { type MachineView, viewOf } from "../../../statechart/view.js";
+import { type MachineRun, SETTLE_MS } from "../runs/machine-run.js";
 import type { MachineSituation, MachineTestSettings, SentEvent } from "../options.js";
-import { lateMsOf } from "../race-steps.js";
+import { lateMsOf } from "../races/race-steps.js";
 import { type Move, Moves } from "./moves.js";
 import { type RealStart, withDatesOf } from "./real-start.js";
 import { nodeAt } from "./scope.js";

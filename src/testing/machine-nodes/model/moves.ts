@@ -4,11 +4,11 @@ import type { InvocationOutcome } from "../../../actors/statechart/model/stand-i
 import { copyOf } from "../../actors/canonical.js";
 import { outcomesOf } from "../../actors/options.js";
 import { describeStep } from "../../actors/steps.js";
-import { SETTLE_MS } from "../machine-run.js";
+import { SETTLE_MS } from "../runs/machine-run.js";
 import { isRetriedByHost } from "../machine-steps.js";
 import type { MachineTestSettings, TakenOutcome } from "../options.js";
-import { arrivalIdOf, PASS, RESTART } from "../race-steps.js";
-import { WAIT } from "../run-step.js";
+import { arrivalIdOf, PASS, RESTART } from "../races/race-steps.js";
+import { WAIT } from "../runs/run-step.js";
 import { holdersOf } from "./locks.js";
 import { type Call, type Invocation, isDown, isRunning, type Member, type ModelState } from "./state.js";
 import type { ModelTree } from "./tree.js";

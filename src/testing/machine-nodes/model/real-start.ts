@@ -3,7 +3,7 @@
  * for each child that joins, so their first timers are older, and could otherwise fire in another order.
  */
 import type { Path } from "../learned-graph.js";
-import type { MachineRun } from "../machine-run.js";
+import type { MachineRun } from "../runs/machine-run.js";
 import type { ModelState, Timer } from "./state.js";
 
 export interface RealStart {

@@ -7,13 +7,13 @@
  */
 import { type AnyActor, type AnyActorScope, type AnyEventObject, type InspectionEvent, toObserver } from "xstate";
 import { propertyOf } from "../../../base/mishaps.js";
-import type { Node } from "../../../tree/node/node.js";
+import type { Node } from "../../../node-api/node.js";
 import { parentPath } from "../../../tree/protocol/path.js";
-import { hasEffect } from "../../../tree/statechart/has-effect.js";
-import { STOP_CHILD } from "../../../tree/statechart/held-step.js";
-import { notePassedOn, surround } from "../../../tree/statechart/host.js";
-import { lendParent } from "../../../tree/statechart/lent-parent.js";
-import { isPort, portOf } from "../../../tree/statechart/port.js";
+import { hasEffect } from "../../../statechart/has-effect.js";
+import { STOP_CHILD } from "../../../statechart/guards/held-step.js";
+import { notePassedOn, surround } from "../../../statechart/host.js";
+import { lendParent } from "../../../statechart/guards/lent-parent.js";
+import { isPort, portOf } from "../../../statechart/port.js";
 import { Asks, type AsksPort } from "./asks.js";
 import { InnerActors, type InnerActorsPort } from "./inner-actors.js";
 import { childrenOf, type Draft, type Member, type OpenAsk } from "./state.js";

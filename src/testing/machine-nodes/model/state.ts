@@ -3,7 +3,7 @@
  * has seen, while real nodes must take each path from the start. This file has that data.
  */
 import type { AnyActor, AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from "xstate";
-import type { ProjectionOptions } from "../../../tree/node/machine/options.js";
+import type { ProjectionOptions } from "../../../node-api/machine-options.js";
 import type { KindSettings } from "../../../actors/kind/actor-kind.js";
 
 /** The most microsteps and jobs in one step. */

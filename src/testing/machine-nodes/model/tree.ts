@@ -9,8 +9,8 @@
 import type { AnyActor, AnyEventObject, AnyMachineSnapshot } from "xstate";
 import { isLiveKind } from "../../../actors/live/live-kind.js";
 import { applySchema } from "../../../actors/shard/checks.js";
-import type { NodeChildEvent } from "../../../tree/node/machine/child-news.js";
-import { isUnknownEvent } from "../../../tree/node/machine/events/unknown-events.js";
+import type { NodeChildEvent } from "../../../machine-nodes/child-news.js";
+import { isUnknownEvent } from "../../../machine-nodes/events/unknown-events.js";
 import { lastToken, parentPath, pathBelow } from "../../../tree/protocol/path.js";
 import {
   addressOf,
@@ -20,10 +20,10 @@ import {
   refusalOfIgnored,
   replyToOf,
 } from "../../../tree/protocol/reply.js";
-import { FINISHED_CHILDREN_KEPT } from "../../../tree/statechart/finished-children.js";
-import { initialSnapshotOf } from "../../../tree/statechart/initial-context.js";
-import { judgeUnknownEvent } from "../../../tree/statechart/misspelt-events.js";
-import { hasType, untypedError } from "../../../tree/statechart/untyped-events.js";
+import { FINISHED_CHILDREN_KEPT } from "../../../statechart/guards/finished-children.js";
+import { initialSnapshotOf } from "../../../statechart/guards/initial-context.js";
+import { judgeUnknownEvent } from "../../../statechart/misspelt-events.js";
+import { hasType, untypedError } from "../../../statechart/guards/untyped-events.js";
 import { copyOf } from "../../actors/canonical.js";
 import type { MachineTestSettings } from "../options.js";
 import { AskIds } from "./ask-ids.js";

@@ -10,7 +10,7 @@ import { InvalidOptionError } from "../../../base/errors.js";
 import { textOf } from "../../../base/mishaps.js";
 import { nextTurn } from "../../world/unfaked-clock.js";
 import type { Path } from "../learned-graph.js";
-import type { MachineRun } from "../machine-run.js";
+import type { MachineRun } from "../runs/machine-run.js";
 import type { MachineTestSettings, SentEvent } from "../options.js";
 import { Model } from "./model.js";
 import type { Move } from "./moves.js";

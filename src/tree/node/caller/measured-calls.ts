@@ -1,6 +1,6 @@
 /** Calls as `telemetry` hears of them. */
 import type { Outcome } from "../../calls/call.js";
-import type { RoutableCall } from "../direct/direct-call.js";
+import type { RoutableCall } from "../../../pools/direct/direct-call.js";
 import type { NodeCore } from "../core/core.js";
 import type { ActivityEnd } from "../options/activity.js";
 import type { CommandOutcome, FanOut } from "../options/calls.js";

@@ -1,6 +1,6 @@
 /** A plain child knows only standard MessagePack, so it gets ordinary bytes in place of a `Buffer`. */
 import type { Message } from "../../protocol/messages.js";
-import { type Payload, withPlainBytes } from "../../protocol/payload.js";
+import { type Payload, withPlainBytes } from "../../protocol/payloads/payload.js";
 
 /** The fields that hold a payload in the messages to a child. */
 const PAYLOAD_FIELDS = ["input", "document", "output", "details"] as const;

@@ -2,7 +2,7 @@
 import { type HandlerFailure, NOTHING_TOLD } from "../../calls/call.js";
 import { type CommandErrorCode, FractalTreeError, PayloadTooLargeError } from "../../../base/errors.js";
 import { type Complain, printedDataOf, propertyOf } from "../../../base/mishaps.js";
-import { encodeKept, UNDEFINED_PAYLOAD } from "../../protocol/payload.js";
+import { encodeKept, UNDEFINED_PAYLOAD } from "../../protocol/payloads/payload.js";
 
 /** What kept a call from being taken, and passes. */
 const PASSING: ReadonlySet<unknown> = new Set<CommandErrorCode>(["UNAVAILABLE", "OVERLOADED", "DRAINING", "NOT_READY"]);

@@ -64,7 +64,7 @@ export const HANDOFF_BUGS: readonly Bug[] = [
   [
     "handoff-forgotten",
     "the root forgets a result that was not applied",
-    "machines/tasks/retention.ts",
+    "machines/tasks/limits/retention.ts",
     "board.kept.set(id, row);",
     "",
   ],

@@ -6,7 +6,7 @@ import { LogTables } from "../../../../machines/log/log-tables.js";
 import type { Change } from "../../../../machines/state/log-machine.js";
 import { createStore } from "../../../../machines/store/store.js";
 import type { TaskNotice, TaskRequest } from "../../../../machines/tasks/requests.js";
-import { fullNotice } from "../../../../machines/tasks/short-forms.js";
+import { fullNotice } from "../../../../machines/tasks/reading/short-forms.js";
 import { tasksMachine } from "../../../../machines/tasks/tasks.js";
 import { sleep } from "../../../../src/base/async/sleep.js";
 import { TermOverError } from "../../../../src/base/errors.js";

@@ -20,7 +20,7 @@ import type {
   TaskNotice,
   TaskRequest,
 } from "../../../../machines/tasks/requests.js";
-import { fullNotice } from "../../../../machines/tasks/short-forms.js";
+import { fullNotice } from "../../../../machines/tasks/reading/short-forms.js";
 import { tasksMachine } from "../../../../machines/tasks/tasks.js";
 import { indexed } from "../../../../src/tasks/backlog/needs.js";
 

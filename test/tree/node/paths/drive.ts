@@ -6,7 +6,7 @@ import { Family, type Style, type Timing } from "./family.js";
 import { EDGES, type ModelPath, type ModelStep } from "./model.js";
 import type { Stage } from "./stage.js";
 
-/** Taken where only joined children are missing, of whom these families have none: see test/tree/node/joined-children.test.ts. */
+/** Taken where only joined children are missing, of whom these families have none: see test/tree/node/membership/joined-children.test.ts. */
 const OF_JOINED: ReadonlySet<string> = new Set([
   "CONNECTING always 2",
   "DEGRADED xstate.after.recoveryTimeout.coordination.DEGRADED 1",

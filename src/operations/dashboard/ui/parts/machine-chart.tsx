@@ -1,7 +1,7 @@
 /** The statechart of a user's machine. Active states are lit, and so are the transitions that leave them. */
 import "./machine-chart.css";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import type { MachineChart } from "../../../../tree/statechart/describe.js";
+import type { MachineChart } from "../../../../statechart/describe.js";
 import type { ChartArrow, StateBox } from "../chart-layout.js";
 import { count } from "../format.js";
 import { useLayoutScript } from "./layout-script.js";

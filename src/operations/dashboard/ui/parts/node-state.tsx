@@ -1,6 +1,6 @@
 /** How a node is, in a colour and in words; and where it is. */
 import { Fragment } from "preact";
-import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
+import type { TreeRow } from "../../../../inspection/view/tree-view.js";
 import { hasFinished, toneOfNode } from "../../../observe/words.js";
 import { href } from "../router.js";
 import { Badge } from "./layout.js";

@@ -1,5 +1,5 @@
 /** The head of an actor's screen: why it is where it is, with the cause of each task or run that has failed. */
-import { ignoredNote } from "../../../observe/actor-summary.js";
+import { ignoredNote } from "../../../observe/actors/actor-summary.js";
 import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { forOperator } from "../format.js";

@@ -1,5 +1,5 @@
 /** The lists of a node's screen. */
-import type { ChildDetail, NodeDetail } from "../../../../tree/node/operating/node-operations.js";
+import type { ChildDetail, NodeDetail } from "../../../../inspection/operating/node-operations.js";
 import { count, duration } from "../format.js";
 import { Badge, NodeLink, TableCard, Time } from "../parts/layout.js";
 import { StateBadge, titled } from "../parts/node-state.js";

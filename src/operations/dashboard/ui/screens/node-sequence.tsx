@@ -1,6 +1,6 @@
 /** A node's messages and the events of its machine, as a sequence diagram. */
 import { useState } from "preact/hooks";
-import { labelsOf } from "../../../../tree/protocol/message-label.js";
+import { labelsOf } from "../../../../inspection/message-label.js";
 import type { Sequence, SequenceEvent } from "../../../observe/sequence.js";
 import { useReading } from "../api.js";
 import { count, exactTime } from "../format.js";

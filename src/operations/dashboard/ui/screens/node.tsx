@@ -1,7 +1,7 @@
 /** One node: what its parent knows of it, what it says itself, and what can be done to it. */
 import "./node.css";
-import type { NodeAction, NodeDetail } from "../../../../tree/node/operating/node-operations.js";
-import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
+import type { NodeAction, NodeDetail } from "../../../../inspection/operating/node-operations.js";
+import type { TreeRow } from "../../../../inspection/view/tree-view.js";
 import type { ShownReported } from "../../../observe/nodes.js";
 import { epochText, hasFinished, isOfApplication, runsMachine, unrevealedState } from "../../../observe/words.js";
 import { useReading } from "../api.js";

@@ -1,7 +1,7 @@
 /** The steps of a run and what they depend on, from top to bottom. A mapped step is one box, however many elements it has. */
 import { useLayoutEffect, useMemo } from "preact/hooks";
 import type { Read } from "../../../observe/model.js";
-import { declaredId } from "../../../observe/step-id.js";
+import { declaredId } from "../../../observe/runs/step-id.js";
 import { toneOfState } from "../../../observe/words.js";
 import { count } from "../format.js";
 import type * as Layout from "../graph-layout.js";

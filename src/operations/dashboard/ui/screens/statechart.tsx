@@ -1,6 +1,6 @@
 /** The machine that a node runs, its states on a ring. The active state is lit, and so are the ways out of it. */
 import { type Arrow, arrowsOf, type Statechart as Chart } from "../../../../../machines/state/statechart.js";
-import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
+import type { TreeRow } from "../../../../inspection/view/tree-view.js";
 import { toneOfNode } from "../../../observe/words.js";
 import { Card, Facts } from "../parts/layout.js";
 import { titled } from "../parts/node-state.js";

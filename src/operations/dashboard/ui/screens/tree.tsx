@@ -1,6 +1,6 @@
 /** The live tree, or the subtree that the route names: its sums, a map and the list of its nodes. */
 import "./tree.css";
-import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
+import type { TreeRow } from "../../../../inspection/view/tree-view.js";
 import { hasFinished, isOfApplication, stateOf, toneOfNode, troubleOf } from "../../../observe/words.js";
 import { count } from "../format.js";
 import { Choice, Filter } from "../parts/controls.js";

@@ -1,5 +1,5 @@
 /** How many actors of each kind are in each state. Each count links to the list of those actors. */
-import { innermostStates } from "../../../../../tree/statechart/view.js";
+import { innermostStates } from "../../../../../statechart/view.js";
 import type { Read } from "../../../../observe/model.js";
 import { count } from "../../format.js";
 import { Card } from "../../parts/layout.js";

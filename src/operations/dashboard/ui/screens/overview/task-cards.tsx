@@ -1,5 +1,5 @@
 /** The overview's tasks: how many have ended over time, how long they had waited, and why the others still wait. */
-import type { Series } from "../../../../../../machines/tasks/trend.js";
+import type { Series } from "../../../../../../machines/tasks/reading/trend.js";
 import type { Read } from "../../../../observe/model.js";
 import { count, duration, withLocalTimes } from "../../format.js";
 import { BarChart } from "../../parts/bar-chart.js";

@@ -1,0 +1,83 @@
+/**
+ * Brings the news of dropped events to a log.
+ *
+ * EVD1. The sender logs them. A node that drops the events of another thread sends it a _notice_, a post for no machine.
+ * EVD2. A notice that cannot be delivered is logged where it ends. So are the drops of a node that is stopping.
+ * EVD3. A dropped question is refused too. A dropped reply is not logged: its asker has ended, or gets a timeout.
+ */
+import { propertyOf, textOf } from "../base/mishaps.js";
+import { DROPPED, MISSED, QUESTION } from "../tree/protocol/machine-events.js";
+import { hasReplies, type Loss, Post } from "../tree/protocol/post.js";
+import type { EventNode } from "./event-node.js";
+import { refuseQuestion } from "./refusals.js";
+
+const FIELD_LENGTH_MAX = 1_000;
+const NOTICE_HEADERS = { [DROPPED]: "" };
+
+export type Cause = Pick<Loss, "why" | "isUnknown" | "isOfStop">;
+
+export function isNotice({ meta }: Post): boolean {
+  return meta !== null && meta[DROPPED] !== undefined;
+}
+
+/** While a tree stops, its nodes often miss each other's last events. So does a stopping machine that sends to itself. */
+export function isPartOfStop({ core, ending }: EventNode, { isOfStop, target }: Loss): boolean {
+  return isOfStop === true && core.isLeaving && (ending.departure.isTree || target === core.path);
+}
+
+/** Reports posts whose way ends at this node. Neighbours of one sender and target make one report. */
+export function dropPosts(node: EventNode, posts: readonly Post[], cause: Cause): undefined {
+  let count = 0;
+  for (const [at, post] of posts.entries()) {
+    post.whyDropped = cause.why;
+    if (isNotice(post)) {
+      logNotice(node, post, cause.isUnknown); // EVD2
+      continue;
+    }
+    if (hasReplies(post)) continue; // EVD3
+    if (post.meta?.[QUESTION] !== undefined) refuseQuestion(node, post.first, cause.why);
+    count += post.count;
+    const next = posts[at + 1];
+    if (next?.from === post.from && next.path === post.path && !isNotice(next) && !hasReplies(next)) continue;
+    reportLoss(node, post, { ...post.lossOf(cause.why), ...cause, count });
+    count = 0;
+  }
+  return undefined;
+}
+
+/** Reports the loss of some of a post's events. */
+export function reportLoss(node: EventNode, post: Post, loss: Loss): void {
+  const { core } = node;
+  if (hasReplies(post)) return; // EVD3
+  if (post.log?.isOpen === true) return post.log.note(loss);
+  const hasNoReader = post.log !== null || post.meta?.[MISSED] !== undefined;
+  if (hasNoReader || post.from === core.path || core.isLeaving || core.isOver) return node.needLosses().note(loss);
+  const notice = new Post(post.from, core.path, core.now() + core.options.commandTimeoutMs); // EVD1
+  notice.meta = NOTICE_HEADERS;
+  notice.add({ ...loss, type: cut(loss.type), why: cut(loss.why), sender: cut(loss.sender) }, 0);
+  notice.pack();
+  node.needEvents().send(notice);
+}
+
+/** `isUnknown` says that another node may have logged it too. Any process may have written a notice. */
+export function logNotice(node: EventNode, { first: notice }: Post, isUnknown = false): undefined {
+  const text = (name: keyof Loss): string => cut(propertyOf(notice, name));
+  const flag = (name: keyof Loss): boolean => propertyOf(notice, name) === true;
+  const count = propertyOf(notice, "count");
+  node.needLosses().note({
+    target: text("target"),
+    type: text("type"),
+    count: Number.isSafeInteger(count) ? Math.max(1, count as number) : 1,
+    why: text("why"),
+    sender: text("sender"),
+    isUnknown: isUnknown || flag("isUnknown"),
+    isOfStop: flag("isOfStop"),
+  });
+  return undefined;
+}
+
+function cut(value: unknown): string {
+  return textOf(value ?? "")
+    .slice(0, FIELD_LENGTH_MAX)
+    .toWellFormed();
+}

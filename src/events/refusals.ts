@@ -1,0 +1,24 @@
+/** Tells an asker that its question was not delivered, so that it does not wait for its timeout. */
+import { rootOf } from "../tree/protocol/path.js";
+import { REPLY_HEADERS } from "../tree/protocol/machine-events.js";
+import { Post } from "../tree/protocol/post.js";
+import { addressOf, refusalTo, type Reply, replyToOf } from "../tree/protocol/reply.js";
+import type { EventNode } from "./event-node.js";
+
+/** Does nothing for an event that is no question. */
+export function refuseQuestion(node: EventNode, event: unknown, why: string): void {
+  const replyTo = replyToOf(event);
+  if (replyTo !== undefined) postReply(node, refusalTo(replyTo, "ASK_FAILED", why));
+}
+
+/** Sends a reply in the node's own name, and in no order with the events of its machines. */
+export function postReply(node: EventNode, reply: Reply): void {
+  const { core } = node;
+  const address = addressOf(reply.to);
+  if (address === null || core.isOver) return;
+  const post = new Post(address.path || rootOf(core.path), core.path, core.now() + core.options.commandTimeoutMs);
+  post.meta = REPLY_HEADERS;
+  post.add(reply, 0);
+  post.pack();
+  node.needEvents().send(post);
+}

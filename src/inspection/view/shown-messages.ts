@@ -1,0 +1,80 @@
+/**
+ * Turns the frames that a tap gets into the messages that it shows. A tap gets a frame before the session does. Without
+ * this, a repeated post would look like new events, and a large post like none.
+ */
+import { rememberLatest } from "../../base/remember-latest.js";
+import type { EventMessage, Message, Part, UnknownMessage } from "../../tree/protocol/messages.js";
+import { isLeadingPart, isPart, PartJoiner, withoutParts } from "../../tree/protocol/parts.js";
+import { isEvents } from "../../tree/protocol/post.js";
+import { bootOfSender } from "./message-summary.js";
+
+const REMEMBERED_MAX = 10_000;
+/** The links on which parts are collected at one time. A peer may die between two parts. */
+const JOINS_MAX = 16;
+
+export interface ShownMessage {
+  readonly message: Message;
+  /** It is a post that this tap has seen before, in this session or an earlier one. */
+  readonly isRepeated: boolean;
+}
+
+interface Join {
+  readonly joiner: PartJoiner;
+  nextSeq: number;
+}
+
+export class ShownMessages {
+  readonly #earlierBootOf: (path: string) => string | undefined;
+  /** By path. Each process of a path numbers its posts from 1. */
+  readonly #boots = new Map<string, string>();
+  readonly #seenPosts = new Map<string, true>();
+  /** By link. */
+  readonly #joins = new Map<string, Join>();
+
+  /** A tap that starts later than its node has missed handshakes, and must pass `earlierBootOf`. */
+  constructor(earlierBootOf: (path: string) => string | undefined = () => undefined) {
+    this.#earlierBootOf = earlierBootOf;
+  }
+
+  /** A split message appears once. Only a post has its body then, and only if its parts have come in order. */
+  of(from: string, to: string, messages: readonly (Message | UnknownMessage)[]): readonly ShownMessage[] {
+    const shown: ShownMessage[] = [];
+    for (const carried of messages) {
+      const message = isPart(carried) ? this.#join(`${from} ${to}`, carried) : carried;
+      if (message === undefined || message.kind === "unknown") continue;
+      const boot = message.kind === "ready.announce" || message.kind === "init.open" ? bootOfSender(message) : null;
+      if (boot !== null) rememberLatest(this.#boots, from, boot, REMEMBERED_MAX);
+      shown.push({ message, isRepeated: isEvents(message) && this.#isRepeated(from, to, message) });
+    }
+    return shown;
+  }
+
+  #join(link: string, part: Part): Message | UnknownMessage | undefined {
+    if (part.offset === 0)
+      rememberLatest(this.#joins, link, { joiner: new PartJoiner(), nextSeq: part.seq }, JOINS_MAX);
+    const known = this.#joins.get(link);
+    // The parts of two messages must not be joined: data could be read as a type.
+    const join = known?.nextSeq === part.seq ? known : undefined;
+    if (isLeadingPart(part)) {
+      if (join === undefined) return undefined;
+      join.joiner.add(part);
+      join.nextSeq++;
+      return undefined;
+    }
+    this.#joins.delete(link);
+    const [head] = withoutParts([part]);
+    return head !== undefined && isEvents(head) ? (join?.joiner.add(part) ?? head) : head;
+  }
+
+  #isRepeated(from: string, to: string, post: EventMessage): boolean {
+    // A hop within the thread has no number, and is shown only once.
+    if (post.number === 0) return false;
+    const boot = this.#boots.get(from) ?? this.#earlierBootOf(from) ?? "";
+    rememberLatest(this.#boots, from, boot, REMEMBERED_MAX);
+    // In a handover two processes have one path, so the number alone may mislead.
+    const key = [from, to, boot, post.number, post.from, post.path, post.count].join(" ");
+    const isRepeated = this.#seenPosts.has(key);
+    rememberLatest(this.#seenPosts, key, true, REMEMBERED_MAX);
+    return isRepeated;
+  }
+}

@@ -1,0 +1,39 @@
+/** The questions that a running machine has taken, and has neither answered nor passed on. Its end refuses them. */
+import type { AnyEventObject } from "xstate";
+import { rememberLatest } from "../base/remember-latest.js";
+import { refusalOfIgnored, refusalTo, type Reply, replyToOf } from "../tree/protocol/reply.js";
+import { machineNameOf, type Sender } from "./steps/step-marks.js";
+
+/** A machine may never reply. The askers of older questions then wait for their timeouts. */
+const OWED_MAX = 10_000;
+
+export class OwedReplies {
+  readonly #send: (refusal: Reply) => void;
+  /** By `replyTo`, oldest first. */
+  readonly #owed = new Map<string, true>();
+
+  constructor(send: (refusal: Reply) => void) {
+    this.#send = send;
+  }
+
+  add(replyTo: string): void {
+    rememberLatest(this.#owed, replyTo, true, OWED_MAX);
+  }
+
+  delete(replyTo: string): void {
+    this.#owed.delete(replyTo);
+  }
+
+  /** Does nothing unless the event is a question. */
+  refuseIgnored(event: AnyEventObject, sender: Sender | null): void {
+    const replyTo = replyToOf(event) ?? "";
+    if (this.#owed.delete(replyTo)) this.#send(refusalOfIgnored(replyTo, event.type, machineNameOf(sender)));
+  }
+
+  refuseAll(why: string): void {
+    for (const replyTo of this.#owed.keys()) {
+      this.#owed.delete(replyTo);
+      this.#send(refusalTo(replyTo, "ASK_FAILED", why));
+    }
+  }
+}

@@ -1,0 +1,84 @@
+/** A child's descendants end with it, and with its supervisor's process. */
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { expect, onTestFinished, test } from "vitest";
+import { Watchdog } from "../../src/processes/watchdog.js";
+import { isRunning, runProgram } from "./processes.js";
+
+async function runTree(...args: readonly string[]) {
+  const { child, output } = runProgram("nested.mjs", ...args);
+  await expect.poll(output).toContain("ready");
+  const pids = Array.from(output().matchAll(/^(?:pid|middle) (\d+)/gm), ([, pid]) => Number(pid));
+  const running = (): number[] => pids.filter(isRunning);
+  onTestFinished(() => running().forEach((pid) => process.kill(pid, "SIGKILL")));
+  expect(running()).not.toEqual([]);
+  return { child, output, running, middle: Number(/middle (\d+)/.exec(output())?.[1]) };
+}
+
+function watchdogsOf(parent: number): number[] {
+  const table = execFileSync("ps", ["-Aww", "-o", "pid=,ppid=,args="], { encoding: "utf8" });
+  const rows = table.matchAll(new RegExp(`^ *(\\d+) +${parent} .*fractal-tree watchdog`, "gm"));
+  return Array.from(rows, ([, pid]) => Number(pid));
+}
+
+test.each(["process", "thread"])("the descendants of a %s end when it crashes", async (kind) => {
+  const { child, running } = await runTree(kind);
+  child.kill("SIGUSR2");
+  await expect.poll(running).toEqual([]);
+  expect(child.exitCode).toBeNull();
+});
+
+test.each(["flat", "process", "thread"])("all processes end when the top process is killed: %s", async (kind) => {
+  const { child, running } = await runTree(kind);
+  child.kill("SIGKILL");
+  await expect.poll(running).toEqual([]);
+});
+
+test("a frozen child ends when its supervisor's process is killed", async () => {
+  const { child, running, middle } = await runTree("process");
+  process.kill(middle, "SIGSTOP");
+  child.kill("SIGKILL");
+  await expect.poll(running).toEqual([]);
+});
+
+test("outlivesParent spares a child's descendants until the child ends", async () => {
+  const { child, running, middle } = await runTree("lasting");
+  expect(watchdogsOf(child.pid as number)).toEqual([]);
+  child.kill("SIGKILL");
+  await once(child, "exit");
+  expect(running()).toHaveLength(3);
+  process.kill(middle, "SIGKILL");
+  await expect.poll(running).toEqual([]);
+});
+
+test("Ctrl-C stops the programs in order, and the watchdog does not keep the process alive", async () => {
+  const { child, output, running } = await runTree("flat");
+  const watchdogs = watchdogsOf(child.pid as number);
+  expect(watchdogs).toHaveLength(1);
+  process.kill(-(child.pid as number), "SIGINT");
+  expect(await once(child, "close")).toEqual([0, null]);
+  expect(output()).toContain("stopped b\nstopped a\n");
+  expect(running()).toEqual([]);
+  await expect.poll(() => watchdogs.filter(isRunning)).toEqual([]);
+});
+
+test.each(["/bin/sh", "/no/shell"])("a watchdog that is killed is replaced (shell %s)", async (shell) => {
+  const sleeper = spawn("sleep", ["100"], { detached: true });
+  onTestFinished(() => void sleeper.kill());
+  const unwatch = new Watchdog(shell).watch(sleeper.pid as number, "KILL");
+  const [first = NaN] = watchdogsOf(process.pid);
+  process.kill(first, "SIGKILL");
+  await expect.poll(() => watchdogsOf(process.pid).filter((pid) => pid !== first)).toHaveLength(1);
+  unwatch();
+  await expect.poll(() => watchdogsOf(process.pid)).toEqual([]);
+  expect(isRunning(sleeper.pid as number)).toBe(true);
+});
+
+test("without a shell, the watchdog ends a group when its owner exits", async () => {
+  const sleeper = spawn("sleep", ["100"], { detached: true });
+  onTestFinished(() => void sleeper.kill("SIGKILL"));
+  const url = new URL("../../src/processes/watchdog.ts", import.meta.url);
+  const owner = `import { Watchdog } from "${url.href}"; new Watchdog("/no/shell").watch(${sleeper.pid}, "TERM");`;
+  spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", owner], { stdio: "inherit" });
+  expect(await once(sleeper, "exit")).toEqual([null, "SIGTERM"]);
+});

@@ -1,8 +1,0 @@
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
-import { inject } from "vitest";
-
-/** The copy of a file in `programs` that imports the bundled package. */
-export function programUrl(name: string): URL {
-  return pathToFileURL(join(inject("programs"), "test/tree/supervision/programs", name));
-}
