@@ -9,7 +9,7 @@
  * CNF5. Events carry a header that names the confined child, so that no machine takes them for those of its own node.
  */
 import { forbidden, isInside, type Scope } from "../../machines/grants/grant.js";
-import { refuseCall, refuseHandler, refuseLibraryCall } from "../../machines/grants/request-rules.js";
+import { refuseCall, refuseHandler, refuseLibraryCall } from "../../machines/grants/call-rules.js";
 import type { Refusal } from "../../machines/state/log-machine.js";
 import { CANCELLED } from "../tree/calls/call-entry.js";
 import { type CallSink, type Outcome, refused, withoutRouteOffer } from "../tree/calls/call.js";
