@@ -31,7 +31,7 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
     bug: "a child may request any handler of its ancestors",
     edits: [
       {
-        file: "machines/grants/request-rules.ts",
+        file: "machines/grants/call-rules.ts",
         find: 'return refuseUnlisted(scope, "requests", "request", name);',
         replace: "return null;",
       },
