@@ -2,6 +2,8 @@
  * Paces the first starts of listed children, so that a long list does not block the process. A child is _held_ until
  * `takeSlices` yields it, which is called once in an event-loop iteration.
  */
+import type { ChildControl } from "./child-control.js";
+import type { SupervisorAction } from "./supervision.js";
 
 const SLICE_CHILDREN = 50;
 
@@ -51,4 +53,14 @@ export class FirstStarts {
       }
     }
   }
+}
+
+/** Lets a held child start. It takes the last place, as if it had been declared only now. */
+export function admit(children: ChildControl, id: string, nowMs: number): readonly SupervisorAction[] {
+  const child = children.get(id);
+  if (child?.isHeld !== true) return [];
+  child.isHeld = false;
+  children.order.forget(child);
+  children.order.add(child);
+  return children.settle(nowMs, child);
 }

@@ -12,6 +12,9 @@ import type {
   SupervisorAction,
   SupervisorOptions,
 } from "../../machines/supervision/supervision.js";
+import { adopt, release } from "../../machines/supervision/adoption.js";
+import { depose, isCandidate, lead } from "../../machines/supervision/singletons.js";
+import { noteFirstStepCrash } from "../../machines/supervision/trials.js";
 import { Supervisor } from "../../machines/supervision/supervisor.js";
 
 /** How long a child without limit may take to end by itself, milliseconds. */
@@ -188,7 +191,7 @@ export class SupervisorModel {
     const canFailSupervisor = isAwaited && child.plan.restart !== "temporary" && cooldownMs === null;
     if (canFailSupervisor) child.firstCrashAtMs ??= this.nowMs;
     if (canFailSupervisor && this.nowMs - (child.firstCrashAtMs ?? 0) < periodMs) process.isRepeated = true;
-    const goesOn = this.supervisor.noteFirstStepCrash(id, this.nowMs);
+    const goesOn = noteFirstStepCrash(this.supervisor.children, id, this.nowMs);
     if (goesOn !== (isAwaited && process.isRepeated))
       complain("startChild outlasts first-step crashes for a period", id);
     if (!goesOn) this.ready(id);
@@ -200,7 +203,7 @@ export class SupervisorModel {
     const isDue = !child.wanted && !child.isOver && !this.living.has(id) && !this.isHalted;
     child.isElected = true;
     if (isDue) child.trial = trial;
-    this.#take("none", () => this.supervisor.lead(id, trial, this.nowMs));
+    this.#take("none", () => lead(this.supervisor.children, id, trial, this.nowMs));
     if (isDue && !this.living.has(id)) complain("an elected singleton starts at once", id);
   }
 
@@ -208,7 +211,7 @@ export class SupervisorModel {
   depose(id: string): void {
     const child = this.#known(id);
     Object.assign(child, { isElected: false, notBeforeMs: 0, trial: child.wanted ? null : child.trial });
-    this.#take("kill", () => this.supervisor.depose(id, "the lease is lost", this.nowMs));
+    this.#take("kill", () => depose(this.supervisor.children, id, "the lease is lost", this.nowMs));
     if (this.living.get(id)?.isKilled === false) complain("a deposed singleton is killed", id);
   }
 
@@ -221,7 +224,7 @@ export class SupervisorModel {
       this.living.set(id, { ...newProcess(child.generation, Infinity), isReady: true });
     }
     this.#take(isPossible ? "adopt" : "none", () => {
-      const actions = this.supervisor.adopt(id, this.nowMs);
+      const actions = adopt(this.supervisor.children, id, this.nowMs);
       if ((actions !== null) !== isPossible) complain("only the path of a wanted child that does not run is taken", id);
       return actions ?? [];
     });
@@ -265,7 +268,7 @@ export class SupervisorModel {
 
   release(id: string): void {
     this.living.delete(id);
-    this.#take("end", () => this.supervisor.release(id, this.nowMs));
+    this.#take("end", () => release(this.supervisor.children, id, this.nowMs));
   }
 
   killAll(): void {
@@ -557,11 +560,11 @@ export class SupervisorModel {
     const { supervisor } = this;
     const isCooled = this.#operation === "tick" && child.notBeforeMs <= this.nowMs;
     if (this.isHalted || child.isOver || isCooled) child.isCooling = false;
-    const isCandidate = process !== undefined || !(this.isHalted || child.isOver || child.isCooling);
-    if (supervisor.isCandidate(id) !== isCandidate)
+    const isExpected = process !== undefined || !(this.isHalted || child.isOver || child.isCooling);
+    if (isCandidate(supervisor.children, id) !== isExpected)
       complain("a singleton stands while it lives or may run", { id, child });
     if (child.isCooling && supervisor.wakeAtMs > child.notBeforeMs) complain("it wakes in time", id);
-    if (!isCandidate) child.isElected = false;
+    if (!isExpected) child.isElected = false;
     if (!child.isElected && child.wanted) complain("a singleton is wanted only while elected", id);
     if (!child.wanted && !child.isOver && child.isMissed) complain("a standby is not missed", id);
   }

@@ -7,6 +7,7 @@ import { describe, expect, test } from "vitest";
 import type { Trial } from "../../machines/supervision/child-life.js";
 import type { ChildPlan, ExitKind, RestartType, Shutdown } from "../../machines/supervision/child-spec.js";
 import type { FailureDirective, SupervisorOptions } from "../../machines/supervision/supervision.js";
+import { depose, isCandidate, lead } from "../../machines/supervision/singletons.js";
 import { Supervisor } from "../../machines/supervision/supervisor.js";
 import { resolveSupervision } from "../../src/tree/node/options/child-options.js";
 import { complain, SupervisorModel } from "./supervisor-model.js";
@@ -187,7 +188,7 @@ class Fate {
   #candidates(): readonly string[] {
     const { declared, supervisor } = this.model;
     const standing = Array.from(declared).filter(([, child]) => child.plan.isSingleton === true && !child.isElected);
-    return standing.map(([id]) => id).filter((id) => supervisor.isCandidate(id));
+    return standing.map(([id]) => id).filter((id) => isCandidate(supervisor.children, id));
   }
 
   #elected(): readonly string[] {
@@ -210,7 +211,7 @@ class Fate {
   /** What `Singletons.reconcile` does after each step. */
   #reconcile(): void {
     const { model } = this;
-    for (const id of this.#awaited.keys()) if (!model.supervisor.isCandidate(id)) this.#awaited.delete(id);
+    for (const id of this.#awaited.keys()) if (!isCandidate(model.supervisor.children, id)) this.#awaited.delete(id);
     for (const id of this.#elected()) model.lead(id, null);
   }
 
@@ -307,9 +308,9 @@ describe("found by these sequences", () => {
     const supervisor = new Supervisor(resolveSupervision({}));
     supervisor.declare({ ...PLAN, id: "a", restart: "permanent", shutdown: 10, isSingleton: true }, 0);
     supervisor.start(0);
-    supervisor.lead("a", null, 0);
+    lead(supervisor.children, "a", null, 0);
     expect(supervisor.tick(5_000)).toContainEqual({ type: "child.kill", id: "a", generation: 1 });
-    supervisor.depose("a", "the lease is lost", 5_000);
+    depose(supervisor.children, "a", "the lease is lost", 5_000);
     supervisor.tick(5_010);
     expect(supervisor.wakeAtMs).toBe(Infinity);
   });

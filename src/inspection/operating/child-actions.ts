@@ -1,4 +1,5 @@
 /** What a parent does for operators: it restarts a child, which may hang or be down, and holds the next process of one that was held. */
+import { isCandidate } from "../../../machines/supervision/singletons.js";
 import type { SupervisionDecision } from "../../../machines/supervision/supervision.js";
 import type { Outcome } from "../../tree/calls/call.js";
 import { randomId } from "../../base/time/clock.js";
@@ -80,7 +81,7 @@ function whyNoRestart({ core, owned, isRunning }: OperatedNode, id: string): str
   if (!owned.has(id)) return NOT_SUPERVISED;
   const { machine } = owned.supervision;
   if (!isRunning || machine.isHalted) return `its supervisor ${core.path} is stopping or has failed`;
-  if (owned.isSingleton(id) && machine.isCandidate(id) && !owned.leads(id))
+  if (owned.isSingleton(id) && isCandidate(machine.children, id) && !owned.leads(id))
     return "it stands by; restart it where it runs";
   const state = machine.get(id)?.state;
   return state === "starting" || state === "stopping" ? `it is ${state} already` : "";

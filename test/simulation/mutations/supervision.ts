@@ -8,9 +8,9 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 40,
     edits: [
       {
-        file: "machines/supervision/supervisor.ts",
-        find: "    this.#order.isHalted = true;\n    for (const child of this.#order.all()) {\n",
-        replace: "    for (const child of this.#order.all()) {\n",
+        file: "machines/supervision/child-control.ts",
+        find: "    this.order.isHalted = true;\n    for (const child of this.order.all()) {\n",
+        replace: "    for (const child of this.order.all()) {\n",
       },
     ],
   },
@@ -50,7 +50,7 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "machines/supervision/supervisor.ts",
-        find: '    this.#actions.push({ type: "supervisor.failed", reason, exit });\n',
+        find: '    children.emit({ type: "supervisor.failed", reason, exit });\n',
         replace: "",
       },
     ],
@@ -94,8 +94,8 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "machines/supervision/supervisor.ts",
-        find: 'let isAfter = this.#options.strategy === "one_for_all";',
-        replace: "let isAfter = false;",
+        find: 'let isAffected = this.#options.strategy === "one_for_all";',
+        replace: "let isAffected = false;",
       },
     ],
   },

@@ -5,6 +5,7 @@
  * SN1. A singleton starts only while the replica leads, and is killed when the lease is lost.
  * SN2. The replica withdraws only after the child has exited.
  */
+import { isCandidate } from "../../../../machines/supervision/singletons.js";
 import type { Trial } from "../../../../machines/supervision/child-life.js";
 import { SerialQueue } from "../../../base/async/serial-queue.js";
 import type { Settlers } from "../../../base/async/settlers.js";
@@ -101,7 +102,7 @@ export class Singletons {
   /** Call it after each step of the supervisor. */
   reconcile(): void {
     for (const [id, seat] of this.#seats) {
-      if (!this.#supervision.machine.isCandidate(id)) {
+      if (!isCandidate(this.#supervision.machine.children, id)) {
         if (seat.candidacy !== null) this.#withdraw(id); // SN2
       } else if (seat.candidacy === null) this.#stand(id, seat);
       else if (seat.token !== null) this.#supervision.lead(id, seat.waiter?.trial ?? null); // SN1
