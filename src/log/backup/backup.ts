@@ -15,22 +15,7 @@ export interface BackupOptions extends BackupFileOptions {
   readonly log: Log;
 }
 
-/**
- * Writes a consistent, checksummed copy of a log to a file, while the log stays in service. The copy has every write that
- * was acknowledged before the call. The log of a root is named after the root's path.
- *
- * The copy does not include a task backlog.
- *
- * @throws RequestRefusedError with the reason `UNKNOWN_LOG`, `RESTORE_INCOMPLETE` or `BACKUP_EXISTS`
- * @throws InvalidOptionError, InvalidPathError, WaitTimeoutError, and whatever keeps this process from reading the log
- * @example
- * ```ts
- * async function nightly(log: Log): Promise<void> {
- *   const { position } = await backupLog("shop", { log, file: "shop.backup", overwrite: true });
- *   console.log(`saved up to revision ${position.token}`);
- * }
- * ```
- */
+/** Writes a copy of a log to a file. `entry-points.ts` has the details. */
 export async function backupLog(name: string, options: BackupOptions): Promise<BackupInfo> {
   assertPath("name", name);
   using operation = beginOperation(`the backup of the log ${name}`, options, ["log", "file", "overwrite"]);

@@ -57,11 +57,7 @@ export async function loadBackup(
   return decodeBackup(bytes, file);
 }
 
-/**
- * Checks a backup file's checksum and decodes all of its rows, without restoring it.
- *
- * @throws RequestRefusedError with the reason `BACKUP_DAMAGED`, `BACKUP_TOO_NEW` or `BACKUP_UNREADABLE`
- */
+/** Checks a backup file. `entry-points.ts` has the details. */
 export async function verifyBackup(file: string, options: ProgressOptions = {}): Promise<BackupInfo> {
   using operation = beginOperation("the check of a backup", options, []);
   return (await loadBackup(file, operation)).info;

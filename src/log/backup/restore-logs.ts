@@ -33,18 +33,7 @@ interface Source {
   readonly info: BackupInfo;
 }
 
-/**
- * Loads several backups, such as the files of `fractal-tree backup --actors`, each into the empty log of its name. It
- * checks all files and logs first, and returns the backups' descriptions. After an interruption, hosts reject the
- * unfinished logs and sets; call this again with the same arguments to complete them.
- *
- * @throws RequestRefusedError with the reason `BACKUP_INCOMPLETE` if a file of a set is missing, and all that `restoreLog` throws
- * @example
- * ```ts
- * const files = ["saved/actors.kinds.backup", "saved/actors.order.0.backup"];
- * await restoreLogs(files, { log: memoryLog() });
- * ```
- */
+/** Loads each backup into the empty log of its name. `entry-points.ts` has the details. */
 export function restoreLogs(files: readonly string[], options: RestoreLogsOptions): Promise<BackupInfo[]> {
   return restoreLogsWith(NO_HOOKS, files, options);
 }

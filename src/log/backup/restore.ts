@@ -39,26 +39,7 @@ export interface Destination {
   readonly operation: Operation;
 }
 
-/**
- * Loads a backup into an empty log, and returns the backup's description. The whole file is checked before anything is
- * written. Hosts reject a log whose restore was interrupted; call this again to complete it. A repeat of a complete
- * restore changes nothing. This function ignores the set that a file belongs to; `restoreLogs` checks it.
- *
- * Terms and fencing tokens continue above those that the original log issued, also after the backup. Restored leases
- * cannot be renewed: what they hold is released one lease length after the first host has started.
- *
- * A stream's size limit must be at least four times the backup. If a stored value exceeds the NATS server's
- * `max_payload`, the restore fails before it writes anything.
- *
- * @throws RequestRefusedError with the reason `BACKUP_DAMAGED`, `BACKUP_TOO_NEW`, `BACKUP_UNREADABLE`, `LOG_NOT_EMPTY`,
- * `LOG_TOO_SMALL` or `RESTORE_INCOMPLETE`
- * @throws InvalidOptionError, PayloadTooLargeError, WaitTimeoutError, and whatever keeps this process from using the log
- * @example
- * ```ts
- * const log = memoryLog();
- * await restoreLog("shop.backup", { log });
- * ```
- */
+/** Loads a backup into an empty log. `entry-points.ts` has the details. */
 export function restoreLog(file: string, options: RestoreOptions): Promise<BackupInfo> {
   return restoreLogWith(NO_HOOKS, file, options);
 }
