@@ -10,7 +10,7 @@
  * EVL4. If the peer's process is lost, the end knows what may be lost with it.
  * EVL5. A post that a dead process may have got can go to no successor. So few are sent to a peer that may be dead.
  */
-import type { HindranceKind } from "./waiting.js";
+import type { HindranceKind } from "../node/hindrance.js";
 
 const MIB = 1_024 * 1_024;
 

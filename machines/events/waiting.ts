@@ -2,16 +2,7 @@
  * Decides how many events may wait for one target, and for how long. The rules are the same in a sender's outbox and in a
  * node that keeps the events of another process.
  */
-
-/**
- * Why events cannot go on now.
- *
- * - `busy`: the target is there, and it or the way to it is slow.
- * - `silent`: nothing says whether it is there.
- * - `absent`: the tree knows the target, and knows that it takes no events now.
- */
-export const HINDRANCE_KINDS = ["busy", "silent", "absent"] as const;
-export type HindranceKind = (typeof HINDRANCE_KINDS)[number];
+import type { HindranceKind } from "../node/hindrance.js";
 
 const MIB = 1_024 * 1_024;
 

@@ -9,13 +9,7 @@
  * SPR3. Once all members have timed out together, one that still answers calls is not blamed for timeouts until it has
  *       caught up. Otherwise a member that joins or returns with an empty queue would make outliers of the rest.
  */
-
-export interface SpareOptions {
-  /** Calls in a row that fail before the member is spared. @default 5 */
-  readonly afterFailures: number;
-  /** How long it is spared, milliseconds. If its next call then fails, it is spared again at once. @default 10_000 */
-  readonly forMs: number;
-}
+import type { SpareOptions } from "../node/spare-options.js";
 
 export interface Sparable {
   readonly health: MemberHealth;

@@ -11,6 +11,7 @@ import type { AppStorage } from "./storage/app-storage.js";
 import { openStorage } from "./storage/storage.js";
 import { OVERDUE_SHARE } from "../base/start-observer.js";
 import { runtimeOf } from "../node-api/runtime-of.js";
+import { replicaContextOf } from "../node-api/replica-context.js";
 
 /** A replica whose start has failed has no work to finish. */
 const ABANDON_MS = 2_000;
@@ -58,7 +59,7 @@ export async function startReplica(options: AppOptions, open: typeof openStorage
 }
 
 function announceStopTo({ announceStop }: AppStorage, { node }: Replica): void {
-  const life = runtimeOf(node).core.replica?.life;
+  const life = replicaContextOf(runtimeOf(node).core)?.life;
   life?.onPhase(() => {
     if (life.isLeaving) announceStop?.();
   });

@@ -172,3 +172,12 @@ export function propertyOf(value: unknown, name: string): unknown {
     return undefined;
   }
 }
+
+/** False also for a proxy that throws. */
+export function isError(value: unknown): boolean {
+  try {
+    return types.isNativeError(value) || value instanceof Error;
+  } catch {
+    return false;
+  }
+}

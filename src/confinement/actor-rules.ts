@@ -22,10 +22,14 @@ const SENDS = "sendToActor, sendToRoom and callLive";
 /** The transports on which a guard has run. On any other, a send needs no search. */
 const guardedTransports = new WeakSet<Transport>();
 
+/** Each node's nearest guard above, as last seen. It may have ended since. */
+const lastGuards = new WeakMap<NodeCore, NodeCore>();
+
 /** Call it when a node begins to run. */
 export function noteGuards(core: NodeCore): void {
   if (isGuard(core)) guardedTransports.add(core.options.transport);
-  core.guard = guardAbove(core); // AUA2
+  const guard = guardAbove(core);
+  if (guard !== null) lastGuards.set(core, guard); // AUA2
 }
 
 /** Returns why `ancestor` must not make the call `name` for `sender`, or null if it may. */
@@ -33,7 +37,7 @@ export function whySendDenied(sender: NodeCore, ancestor: NodeCore, name: string
   for (let node = sender; node !== ancestor;) {
     const guard = guardAbove(node);
     if (guard === null || pathBelow(ancestor.path, guard.path) === null) return null;
-    node.guard = guard; // AUA2
+    lastGuards.set(node, guard); // AUA2
     const denial = denialBy(guard, sender, ancestor, name); // AUA1
     if (denial !== null) return denial;
     node = guard;
@@ -44,7 +48,7 @@ export function whySendDenied(sender: NodeCore, ancestor: NodeCore, name: string
 function guardAbove(core: NodeCore): NodeCore | null {
   if (!guardedTransports.has(core.options.transport)) return null;
   for (let path = parentPath(core.path); path !== null; path = parentPath(path)) {
-    const guard = nodesAt(core, path).findLast(isGuard) ?? core.guard;
+    const guard = nodesAt(core, path).findLast(isGuard) ?? lastGuards.get(core);
     if (guard?.path === path) return guard;
   }
   return null;

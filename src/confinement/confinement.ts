@@ -16,7 +16,6 @@ import { type CallSink, type Outcome, refused, withoutRouteOffer } from "../tree
 import { isLibraryCall } from "../tree/protocol/direct.js";
 import { META_ENTRIES_MAX } from "../tree/protocol/fields.js";
 import { CONFINED, MACHINE_SEND } from "../tree/protocol/machine-events.js";
-import type { StatusCall, StatusRequest } from "../tree/protocol/messages.js";
 import { rootOf } from "../tree/protocol/path.js";
 import { encodePayload, payloadBytes } from "../tree/protocol/payloads/payload.js";
 import type { Post } from "../tree/protocol/post.js";
@@ -26,6 +25,7 @@ import { grantOf } from "./grant-of.js";
 import { reportRejection } from "./rejected-children.js";
 import { contract, operation } from "../tree/node/options/contract.js";
 import { ChildQueue } from "./child-queue.js";
+import type { FromBelow, GatePort, RequestGate } from "../tree/node/routing/request-gate.js";
 
 export interface ConfinedRequest {
   /** The confined child. */
@@ -39,29 +39,18 @@ export interface ConfinedRequest {
 
 export const confinedContract = contract("ft-confined", 1, { request: operation<ConfinedRequest, unknown>() });
 
-type FromBelow = StatusRequest | StatusCall;
 type QueueName = "user" | "library" | "urgent";
-
-export interface ConfinementPort {
-  readonly core: NodeCore;
-  /** Handles a call as that of a trusted child. */
-  dispatch(link: ChildLink, message: FromBelow, sink: CallSink): void;
-  replyDown(link: ChildLink, requestId: string): CallSink;
-  callerOf(link: ChildLink, message: FromBelow): string | null;
-  /** Whether the handler of a request that has been answered still runs here. */
-  isLate(link: ChildLink, requestId: string): boolean;
-}
 
 const FOR_SERVICES = /^ft-(host@1\.(open|renew|propose|ask|leave)|confined@1\.request)$/;
 /** The root believes these reports only about nodes below their sender. */
 const EXITS = "ft-exits@1.";
 
-export class Confinement {
-  readonly #port: ConfinementPort;
+export class Confinement implements RequestGate {
+  readonly #port: GatePort;
   /** Only the queues that have calls. */
   readonly #queues = new WeakMap<ChildLink, Map<QueueName, ChildQueue>>();
 
-  constructor(port: ConfinementPort) {
+  constructor(port: GatePort) {
     this.#port = port;
   }
 

@@ -1,10 +1,11 @@
 /** Asks the option `confine`. A function that throws, or returns anything but a grant or "trusted", grants nothing. */
-import { EMPTY_GRANT, type Grant, GRANT_LISTS, type ResolvedGrant } from "../../machines/grants/grant.js";
+import { EMPTY_GRANT, GRANT_LISTS, type ResolvedGrant } from "../../machines/grants/grant.js";
 import { InvalidOptionError } from "../base/errors.js";
 import { textOf } from "../base/mishaps.js";
 import { known, list, nonNegativeInteger, positiveInteger, record } from "../base/option-checks.js";
 import type { NodeCore } from "../tree/node/core/core.js";
 import { isRepeatedRejection } from "../tree/node/core/overload.js";
+import type { Grant } from "../../machines/node/grant.js";
 
 const NAMES = [...GRANT_LISTS, "itemsMax", "bytesMax", "callsMax"] as const;
 /** What is a pattern elsewhere: a glob, an exclusion, a NATS wildcard, or a folder without its star. */

@@ -20,9 +20,10 @@ import type { Meta } from "../tree/protocol/messages.js";
 import { isPath, isWithin, rootOf, splitTarget } from "../tree/protocol/path.js";
 import type { Hindrance, Post } from "../tree/protocol/post.js";
 import { refusalBy } from "../tree/node/routing/authorization.js";
-import type { EventNode } from "./event-node.js";
 import { dropPosts } from "./losses.js";
 import { Wakers } from "./wakers.js";
+import type { NodeParts } from "../tree/node/node-parts.js";
+import { postKeeper } from "./event-node.js";
 
 const STREAMS_MAX = 10_000;
 /** For how long the next post of a stream may take to come back. It may have been lost with a process. */
@@ -82,28 +83,28 @@ export function replicaOf(post: Post): string | null {
  * Sends a post back that this node rejects, if another destination may take it (ALE1). An unknown node below the singleton
  * is no miss. `authorize` may allow a singleton's real path and reject its alias.
  */
-export function returnsToReplica(node: EventNode, post: Post, why: string, cause: "forbidden" | "missing"): boolean {
+export function returnsToReplica(node: NodeParts, post: Post, why: string, cause: "forbidden" | "missing"): boolean {
   const mark = markOf(post);
   if (mark === null || post.meta?.[MISSED] !== undefined) return false;
   const destination = post.path.slice(0, -mark.target.length - 1);
   const isMiss = cause === "missing" ? isWithin(node.core.path, destination) : destination === rootOf(post.path);
   if (!isMiss) return false;
   const meta = { ...post.meta, [MISSED]: `${post.from} ${why.slice(0, REASON_LENGTH_MAX).toWellFormed()}` };
-  node.needEvents().send(post.redirected(mark.replica, node.core.path, meta));
+  postKeeper.need(node).send(post.redirected(mark.replica, node.core.path, meta));
   return true;
 }
 
 export class AliasedEvents {
-  readonly #node: EventNode;
+  readonly #node: NodeParts;
   readonly #root: string;
   readonly #streams = new Map<string, Stream>();
   /** By the singleton's id. */
   readonly #elections = new Map<string, Election>();
   /** As the leader, by replica and target: the latest post that was let in. */
   readonly #admitted = new Map<string, Mark>();
-  readonly #passOn: (node: EventNode, post: Post) => Hindrance | undefined;
+  readonly #passOn: (node: NodeParts, post: Post) => Hindrance | undefined;
 
-  constructor(node: EventNode, passOn: (node: EventNode, post: Post) => Hindrance | undefined) {
+  constructor(node: NodeParts, passOn: (node: NodeParts, post: Post) => Hindrance | undefined) {
     this.#node = node;
     this.#passOn = passOn;
     this.#root = rootOf(node.core.path);
@@ -246,7 +247,7 @@ export class AliasedEvents {
   #restart(stream: Stream, { posts, wakers, cancelTimer }: Returning): void {
     cancelTimer();
     if (this.#streams.get(stream.key) === stream) this.#streams.delete(stream.key);
-    this.#node.needEvents().putBack(posts.splice(0));
+    postKeeper.need(this.#node).putBack(posts.splice(0));
     wakers.wakeSoon(this.#node.core.options.clock);
   }
 

@@ -1,8 +1,8 @@
 /** Counts the losses of other messages than a machine's events, such as broadcasts, so that a burst makes few log lines. */
 import type { Loss } from "../tree/protocol/post.js";
 import type { NodeCore } from "../tree/node/core/core.js";
-import type { OperatedNode } from "../inspection/operating/operated-node.js";
 import { DroppedEvents, type LossFields } from "./dropped-events.js";
+import type { NodeParts } from "../tree/node/node-parts.js";
 
 /** By node, and then by log event. */
 const logs = new WeakMap<NodeCore, Map<string, DroppedEvents>>();
@@ -12,7 +12,7 @@ export function countLoss(core: NodeCore, loss: Loss, fields: LossFields): void 
   const byEvent = logs.get(core) ?? new Map<string, DroppedEvents>();
   logs.set(core, byEvent);
   // A core whose transport was closed has no owner any more.
-  const node = (core.owner as OperatedNode | null) ?? { core };
+  const node = (core.owner as NodeParts | null) ?? { core };
   const log = byEvent.get(fields.event) ?? new DroppedEvents(node, () => false);
   byEvent.set(fields.event, log);
   log.note(loss, fields);

@@ -4,7 +4,8 @@
  */
 import { pathBelow } from "../tree/protocol/path.js";
 import type { Loss, LossLog } from "../tree/protocol/post.js";
-import type { OperatedNode } from "../inspection/operating/operated-node.js";
+import { incidentLog, type IncidentsPort } from "../inspection/operating/incidents.js";
+import type { NodeCore } from "../tree/node/core/core.js";
 
 const INTERVAL_MS = 60_000;
 const TARGETS_MAX = 6;
@@ -28,8 +29,8 @@ interface Drops {
   readonly level: "info" | "warn";
 }
 
-/** Without `needIncidents`, losses go only to the log. */
-type DroppingNode = Pick<OperatedNode, "core"> & Partial<Pick<OperatedNode, "needIncidents">>;
+/** With only a core, losses go only to the log. */
+type DroppingNode = IncidentsPort | { readonly core: NodeCore };
 
 export class DroppedEvents implements LossLog {
   readonly #node: DroppingNode;
@@ -116,5 +117,6 @@ function noteDrop(node: DroppingNode, sender: string, message: string): void {
   const { path } = node.core;
   const isActor = sender.includes("/");
   const isBelow = !isActor && pathBelow(path, sender) !== null;
-  node.needIncidents?.().note("drop", isBelow ? sender : path, isActor ? `${sender} ${message}` : message);
+  if ("uplink" in node)
+    incidentLog.need(node).note("drop", isBelow ? sender : path, isActor ? `${sender} ${message}` : message);
 }

@@ -5,22 +5,24 @@
  *       and all later ones in front of their lanes, so that a successor gets them in order.
  */
 import * as rules from "../../machines/events/line.js";
-import { HINDRANCE_KINDS, SILENCE_AT_STOP_MS } from "../../machines/events/waiting.js";
+import { SILENCE_AT_STOP_MS } from "../../machines/events/waiting.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../tree/protocol/messages.js";
 import { lastToken, parentPath } from "../tree/protocol/path.js";
 import { hasReplies, type Hindrance, type Post } from "../tree/protocol/post.js";
 import type { Channel } from "../tree/session/channel.js";
 import type { LineEnd, SessionEvents } from "../tree/node/core/line-end.js";
-import type { EventNode } from "./event-node.js";
 import { OutgoingEvents } from "./event-message.js";
 import { threadOf } from "./lane.js";
 import { dropPosts } from "./losses.js";
 import { Wakers } from "./wakers.js";
+import type { NodeParts } from "../tree/node/node-parts.js";
+import { lossLog } from "./event-node.js";
+import { HINDRANCE_KINDS } from "../../machines/node/hindrance.js";
 
 const REASON_LENGTH_MAX = 200;
 
 export interface EventLinePort {
-  readonly node: EventNode;
+  readonly node: NodeParts;
   /** Numbers count for the node, because a peer may remember a line that this end has forgotten. */
   nextNumber(): number;
   putBack(posts: readonly Post[]): void;
@@ -346,7 +348,7 @@ export class EventLine implements SessionEvents {
     this.#repeatReplies();
     this.#loseUnconfirmed(Infinity, why);
     for (const [target, { count }] of state.pauses)
-      node.needLosses().note({ target, type: "", count, why, isUnknown: true, isLowerBound });
+      lossLog.need(node).note({ target, type: "", count, why, isUnknown: true, isLowerBound });
     if (isLowerBound && state.pauses.size === 0) this.#noteUncounted(why);
     rules.forgetPauses(state);
     state.sentUntilMs = -Infinity;
@@ -373,6 +375,6 @@ export class EventLine implements SessionEvents {
 
   #noteUncounted(why: string): void {
     const loss = { target: this.peer, type: "", count: 0, why, isUnknown: true, isLowerBound: true };
-    this.#port.node.needLosses().note(loss);
+    lossLog.need(this.#port.node).note(loss);
   }
 }

@@ -1,46 +1,21 @@
-/** A running node as the path of events sees it. */
-import type { Outcome } from "../tree/calls/call.js";
+/** What the path of events keeps in a node. Each part is made when the node first needs it. */
 import type { EventMessage, LineMessage, WaitingMessage } from "../tree/protocol/messages.js";
 import type { Hindrance, LossLog, Post } from "../tree/protocol/post.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { ChildRuns } from "./child-runs.js";
 import type { LineEnd } from "../tree/node/core/line-end.js";
-import type { Ending } from "../tree/node/ending/ending.js";
-import type { LeaseChain, Sent } from "../tree/node/heartbeat/lease-chain.js";
-import type { OperatedNode } from "../inspection/operating/operated-node.js";
-import type { Work } from "../tree/node/work.js";
+import type { Feature, NodeParts } from "../tree/node/node-parts.js";
+import { perNode } from "../tree/node/feature.js";
+import type { NodeCore } from "../tree/node/core/core.js";
 
-export interface EventNode extends OperatedNode {
-  readonly work: Work;
-  /** The node that `createNode` returned; null for a client. */
-  readonly userNode: object | null;
-  /** Null unless it is a root. */
-  readonly clients: { readonly links: { get(id: string): ChildLink | undefined } } | null;
-  readonly ending: Ending;
-  readonly leaseChain: LeaseChain;
-  readonly childRuns: ChildRuns | null;
-  readonly isPool: boolean;
-  /** When it began to run. */
-  readonly beganAtMs: number;
-  readonly isWithdrawn: boolean;
-  readonly takesWork: boolean;
-  /** It has told its peers that it takes no more posts. */
-  readonly hasLeftLines: boolean;
-  readonly events: PostKeeper | null;
-  needEvents(): PostKeeper;
-  needLosses(): LossLog;
-  refusal(): Outcome | null;
-  notReady(): Outcome;
-  mayStart(sent: Sent, nowMs: number): boolean;
-}
-
-export interface PoolNode extends EventNode {
+export interface PoolNode extends NodeParts {
+  readonly parent: NodeParts;
   readonly isServedByOne: boolean;
   /** The members that may get a post, beginning with the one whose turn it is. */
   membersInTurn(): Iterable<ChildLink>;
 }
 
-/** What the route and the inboxes need of `NodeEvents`. */
+/** What the route needs of `NodeEvents`. */
 export interface PostKeeper {
   readonly senders: Map<string, true>;
   lastMember: ChildLink | null;
@@ -54,5 +29,38 @@ export interface PostKeeper {
   send(post: Post): void;
   putBack(posts: readonly Post[]): void;
   transmit(end: LineEnd, post: Post, minSyncVersion: number): Hindrance | undefined;
+  opened(end: LineEnd): void;
+  delaysStop(sender?: string): boolean;
+  lastWait(): () => boolean;
+  flush(): void;
+  leave(): void;
+  close(): void;
   whenOpened(peer: string): NonNullable<Hindrance["whenOver"]>;
+}
+
+/** The parts use the route, which needs them in turn. So the node's feature makes them, and no file imports in a circle. */
+export interface EventsFeature extends Feature {
+  newKeeper(node: NodeParts): PostKeeper;
+  newLossLog(node: NodeParts): LossLog;
+}
+
+function featureOf({ features }: NodeParts): EventsFeature {
+  return features.find((feature) => "newKeeper" in feature) as EventsFeature;
+}
+
+/** A node has one once a post comes from another thread, goes to one, or waits for a session. */
+export const postKeeper = perNode((node: NodeParts) => featureOf(node).newKeeper(node));
+
+/** The log of the events that the node has sent, or that have ended here. */
+export const lossLog = perNode((node: NodeParts) => featureOf(node).newLossLog(node));
+
+const childRuns = new WeakMap<NodeCore, ChildRuns>();
+
+export function followChildren({ core }: NodeParts, runs: ChildRuns): void {
+  childRuns.set(core, runs);
+}
+
+/** Undefined unless a machine follows the node's children. To the machine of a pool's parent, the members stand in for the pool. */
+export function childRunsOf(node: NodeParts): ChildRuns | undefined {
+  return node.isPool ? childRunsOf((node as PoolNode).parent) : childRuns.get(node.core);
 }

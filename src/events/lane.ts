@@ -14,9 +14,9 @@ import { textOf } from "../base/mishaps.js";
 import type { Clock } from "../base/time/clock.js";
 import { pacerOf } from "../base/time/pacer.js";
 import type { Hindrance, Post } from "../tree/protocol/post.js";
-import type { EventNode } from "./event-node.js";
 import { dropPosts, reportLoss } from "./losses.js";
 import { Wakers } from "./wakers.js";
+import type { NodeParts } from "../tree/node/node-parts.js";
 
 const RETRY_MIN_MS = 5;
 const RETRY_MAX_MS = 250;
@@ -25,7 +25,7 @@ const RETRY_MAX_MS = 250;
 export const HELD: Hindrance = { kind: "busy", why: "" };
 
 export interface LanePort<Item extends Post> {
-  readonly node: EventNode;
+  readonly node: NodeParts;
   /** Whether to drop the posts for which a stop does not wait. */
   readonly dropsAtStop: boolean;
   readonly isCounted: boolean;

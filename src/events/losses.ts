@@ -8,8 +8,9 @@
 import { propertyOf, textOf } from "../base/mishaps.js";
 import { DROPPED, MISSED, QUESTION } from "../tree/protocol/machine-events.js";
 import { hasReplies, type Loss, Post } from "../tree/protocol/post.js";
-import type { EventNode } from "./event-node.js";
 import { refuseQuestion } from "./refusals.js";
+import type { NodeParts } from "../tree/node/node-parts.js";
+import { lossLog, postKeeper } from "./event-node.js";
 
 const FIELD_LENGTH_MAX = 1_000;
 const NOTICE_HEADERS = { [DROPPED]: "" };
@@ -21,12 +22,12 @@ export function isNotice({ meta }: Post): boolean {
 }
 
 /** While a tree stops, its nodes often miss each other's last events. So does a stopping machine that sends to itself. */
-export function isPartOfStop({ core, ending }: EventNode, { isOfStop, target }: Loss): boolean {
+export function isPartOfStop({ core, ending }: NodeParts, { isOfStop, target }: Loss): boolean {
   return isOfStop === true && core.isLeaving && (ending.departure.isTree || target === core.path);
 }
 
 /** Reports posts whose way ends at this node. Neighbours of one sender and target make one report. */
-export function dropPosts(node: EventNode, posts: readonly Post[], cause: Cause): undefined {
+export function dropPosts(node: NodeParts, posts: readonly Post[], cause: Cause): undefined {
   let count = 0;
   for (const [at, post] of posts.entries()) {
     post.whyDropped = cause.why;
@@ -46,25 +47,25 @@ export function dropPosts(node: EventNode, posts: readonly Post[], cause: Cause)
 }
 
 /** Reports the loss of some of a post's events. */
-export function reportLoss(node: EventNode, post: Post, loss: Loss): void {
+export function reportLoss(node: NodeParts, post: Post, loss: Loss): void {
   const { core } = node;
   if (hasReplies(post)) return; // EVD3
   if (post.log?.isOpen === true) return post.log.note(loss);
   const hasNoReader = post.log !== null || post.meta?.[MISSED] !== undefined;
-  if (hasNoReader || post.from === core.path || core.isLeaving || core.isOver) return node.needLosses().note(loss);
+  if (hasNoReader || post.from === core.path || core.isLeaving || core.isOver) return lossLog.need(node).note(loss);
   const notice = new Post(post.from, core.path, core.now() + core.options.commandTimeoutMs); // EVD1
   notice.meta = NOTICE_HEADERS;
   notice.add({ ...loss, type: cut(loss.type), why: cut(loss.why), sender: cut(loss.sender) }, 0);
   notice.pack();
-  node.needEvents().send(notice);
+  postKeeper.need(node).send(notice);
 }
 
 /** `isUnknown` says that another node may have logged it too. Any process may have written a notice. */
-export function logNotice(node: EventNode, { first: notice }: Post, isUnknown = false): undefined {
+export function logNotice(node: NodeParts, { first: notice }: Post, isUnknown = false): undefined {
   const text = (name: keyof Loss): string => cut(propertyOf(notice, name));
   const flag = (name: keyof Loss): boolean => propertyOf(notice, name) === true;
   const count = propertyOf(notice, "count");
-  node.needLosses().note({
+  lossLog.need(node).note({
     target: text("target"),
     type: text("type"),
     count: Number.isSafeInteger(count) ? Math.max(1, count as number) : 1,

@@ -18,13 +18,14 @@ import type { LineEnd } from "../tree/node/core/line-end.js";
 import { addServiceToCore } from "../tree/node/core/services.js";
 import { waitUntil } from "../tree/node/ending/shutdown.js";
 import { isConfinedChild } from "../confinement/confinement.js";
-import type { EventNode, PostKeeper } from "./event-node.js";
+import { lossLog, type PostKeeper } from "./event-node.js";
 import { AliasedEvents, replicaOf } from "./aliased-events.js";
 import { EventLine, type EventLinePort } from "./event-line.js";
 import { Lane, type LanePort } from "./lane.js";
 import { dropPosts, isNotice, logNotice } from "./losses.js";
 import { admit, awaitDocument, type Passage, passOn, route, sendDocument } from "./route.js";
 import { Wakers } from "./wakers.js";
+import type { NodeParts } from "../tree/node/node-parts.js";
 
 /** How a post has come to this node. */
 interface Arrival extends Passage {
@@ -37,7 +38,7 @@ interface KeptArrival extends Arrival, Size {
 }
 
 export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
-  readonly node: EventNode;
+  readonly node: NodeParts;
   /** The node gives them back at its end. */
   readonly dropsAtStop = false;
   readonly isCounted = true;
@@ -54,10 +55,9 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
   #aliased: AliasedEvents | null = null;
   #number = 0;
 
-  constructor(node: EventNode) {
+  constructor(node: NodeParts) {
     this.node = node;
     const { core } = node;
-    core.lines = this;
     addServiceToCore(core, { drain: () => waitUntil(core, () => !this.delaysStop()) });
   }
 
@@ -140,12 +140,12 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     const { core } = node;
     const post = Post.of(message, core.now());
     if (!this.#isPossible(link, post, message)) return core.drop(link?.id ?? "parent", "events of another node"); // NEV2
-    if (node.hasLeftLines) return line.refuse();
+    if (node.takesNothingMore) return line.refuse();
     const isConfined = isConfinedChild(core, link);
     if (isConfined) post.untilMs = Math.min(post.untilMs, core.now() + core.options.commandTimeoutMs);
     if (!line.takes(message, post)) return;
     // It may name any sender, who would get the notice.
-    if (isConfined && message.isReturned) post.log = node.needLosses();
+    if (isConfined && message.isReturned) post.log = lossLog.need(node);
     if (message.input.length === 0)
       return dropPosts(node, [post], { why: "it is larger than what the transport carries" });
     if (message.isReturned) {
@@ -221,7 +221,7 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
   /** Takes posts that have come back, oldest first. */
   putBack(posts: readonly Post[]): void {
     const { node } = this;
-    if (node.hasLeftLines) return dropPosts(node, posts, { why: "its target has stopped", isOfStop: true });
+    if (node.takesNothingMore) return dropPosts(node, posts, { why: "its target has stopped", isOfStop: true });
     for (const post of posts.toReversed()) {
       post.pack();
       post.hasLeftThread = false;

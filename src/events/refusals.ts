@@ -3,16 +3,17 @@ import { rootOf } from "../tree/protocol/path.js";
 import { REPLY_HEADERS } from "../tree/protocol/machine-events.js";
 import { Post } from "../tree/protocol/post.js";
 import { addressOf, refusalTo, type Reply, replyToOf } from "../tree/protocol/reply.js";
-import type { EventNode } from "./event-node.js";
+import type { NodeParts } from "../tree/node/node-parts.js";
+import { postKeeper } from "./event-node.js";
 
 /** Does nothing for an event that is no question. */
-export function refuseQuestion(node: EventNode, event: unknown, why: string): void {
+export function refuseQuestion(node: NodeParts, event: unknown, why: string): void {
   const replyTo = replyToOf(event);
   if (replyTo !== undefined) postReply(node, refusalTo(replyTo, "ASK_FAILED", why));
 }
 
 /** Sends a reply in the node's own name, and in no order with the events of its machines. */
-export function postReply(node: EventNode, reply: Reply): void {
+export function postReply(node: NodeParts, reply: Reply): void {
   const { core } = node;
   const address = addressOf(reply.to);
   if (address === null || core.isOver) return;
@@ -20,5 +21,5 @@ export function postReply(node: EventNode, reply: Reply): void {
   post.meta = REPLY_HEADERS;
   post.add(reply, 0);
   post.pack();
-  node.needEvents().send(post);
+  postKeeper.need(node).send(post);
 }

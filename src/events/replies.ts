@@ -11,11 +11,11 @@ import { addressOf, isReply } from "../tree/protocol/reply.js";
 import { claimedActor } from "../statechart/sender-claims.js";
 import { senderOf } from "../statechart/steps/step-marks.js";
 import { actorCode, type ActorReply, loadActorRoutes } from "./actor-routes.js";
-import type { EventNode } from "./event-node.js";
 import { openAsksOf } from "./open-asks.js";
 import { YIELDING } from "./wakers.js";
+import type { NodeParts } from "../tree/node/node-parts.js";
 
-export function takeReplies(node: EventNode, post: Post): Hindrance | undefined {
+export function takeReplies(node: NodeParts, post: Post): Hindrance | undefined {
   const { clock } = node.core.options;
   if (mustYield(clock)) return YIELDING;
   for (;;) {
@@ -27,7 +27,7 @@ export function takeReplies(node: EventNode, post: Post): Hindrance | undefined 
   }
 }
 
-function takeOldest(node: EventNode, { first: reply, firstActor, from, meta }: Post): Hindrance | undefined {
+function takeOldest(node: NodeParts, { first: reply, firstActor, from, meta }: Post): Hindrance | undefined {
   const { core } = node;
   const address = isReply(reply) ? addressOf(reply.to) : null;
   if (!isReply(reply) || address === null) return undefined;
@@ -37,7 +37,7 @@ function takeOldest(node: EventNode, { first: reply, firstActor, from, meta }: P
   return relay(node, from, { ...address.actor, event: reply, sender: sender?.name ?? from }); // RPL2
 }
 
-function relay({ core, userNode }: EventNode, from: string, reply: ActorReply): Hindrance | undefined {
+function relay({ core, userNode }: NodeParts, from: string, reply: ActorReply): Hindrance | undefined {
   if (actorCode.routes !== null) return actorCode.routes.relay(userNode as object, from, reply);
   void loadActorRoutes(core);
   return { kind: "busy", why: "the code for actors is being loaded" };

@@ -24,11 +24,13 @@ import type { LineEnd } from "../tree/node/core/line-end.js";
 import type { Uplink } from "../tree/node/parent/uplink.js";
 import { isFromAbove, refusalBy } from "../tree/node/routing/authorization.js";
 import { confineEvents, isConfinedChild } from "../confinement/confinement.js";
-import type { EventNode, PoolNode } from "./event-node.js";
+import { childRunsOf, type PoolNode, postKeeper } from "./event-node.js";
 import { returnsToReplica } from "./aliased-events.js";
 import { OutgoingEvents } from "./event-message.js";
 import { dropPosts, isNotice, logNotice } from "./losses.js";
 import { takeReplies } from "./replies.js";
+import type { NodeParts } from "../tree/node/node-parts.js";
+import { clientDesk } from "../clients/feature.js";
 
 const AS_CALL = { name: MACHINE_SEND, minSyncVersion: 0 };
 const SENDERS_MAX = 65_536;
@@ -41,8 +43,8 @@ export interface Passage {
 }
 
 /** Applies the node's rules to a post from this child, or from the parent. Returns false if the post was dropped. */
-export function admit(node: EventNode, link: ChildLink | null, post: Post, passage: Passage): boolean {
-  const { core, childRuns } = node;
+export function admit(node: NodeParts, link: ChildLink | null, post: Post, passage: Passage): boolean {
+  const { core } = node;
   if ((core.options.confine !== null || core.options.authorize !== null) && !hasReplies(post)) {
     const why = isNotice(post) ? whyNoNotice(node, link, post) : whyForbidden(node, link, post);
     if (why !== null) {
@@ -50,7 +52,8 @@ export function admit(node: EventNode, link: ChildLink | null, post: Post, passa
       return false;
     }
   }
-  if (link === null || childRuns === null || post.path !== childRuns.path || post.from !== link.path) return true;
+  const childRuns = childRunsOf(node);
+  if (link === null || childRuns === undefined || post.path !== childRuns.path || post.from !== link.path) return true;
   if (isNotice(post)) return true;
   passage.release = childRuns.admit(link, post.restarts);
   if (passage.release !== undefined || hasReplies(post)) return true;
@@ -58,13 +61,13 @@ export function admit(node: EventNode, link: ChildLink | null, post: Post, passa
   return false;
 }
 
-function whyForbidden(node: EventNode, link: ChildLink | null, post: Post): string | null {
+function whyForbidden(node: NodeParts, link: ChildLink | null, post: Post): string | null {
   const { core, work } = node;
   const { from: caller, path, meta } = post;
   const refusal = link && confineEvents(core, link, post);
   // A post that goes back to its replica reaches no machine, and passes the rules again.
   if (refusal !== null || core.options.authorize === null || meta?.[MISSED] !== undefined) return refusal;
-  rememberLatest(node.needEvents().senders, caller, true, SENDERS_MAX);
+  rememberLatest(postKeeper.need(node).senders, caller, true, SENDERS_MAX);
   // A pool has the rule of its owner, which has been asked. An alias is authorized by the path to which it resolves.
   const isExempt =
     link === null
@@ -74,34 +77,38 @@ function whyForbidden(node: EventNode, link: ChildLink | null, post: Post): stri
 }
 
 /** A notice writes into another node's log. So it passes no rule, unless it goes back the way that events have come. */
-function whyNoNotice({ core, events }: EventNode, link: ChildLink | null, { from, path }: Post): string | null {
+function whyNoNotice(node: NodeParts, link: ChildLink | null, { from, path }: Post): string | null {
+  const { core } = node;
+  const events = postKeeper.of(node);
   if (path === core.path || (link === null && isFromAbove(core, from))) return null;
   const isExpected =
     !isConfinedChild(core, link) && (core.options.authorize === null || events?.senders.has(path) === true);
   return isExpected ? null : "a rule keeps it back";
 }
 
-function refuse(node: EventNode, post: Post, why: string, cause: "forbidden" | "missing"): undefined {
+function refuse(node: NodeParts, post: Post, why: string, cause: "forbidden" | "missing"): undefined {
   if (post.meta?.[ALIAS] !== undefined && returnsToReplica(node, post, why, cause)) return undefined;
   return dropPosts(node, [post], { why, isOfStop: cause === "missing" && node.core.isLeaving });
 }
 
 /** Moves a post on that is in no lane of this node. */
-export function passOn(node: EventNode, post: Post): Hindrance | undefined {
-  return node.events?.laneOf(post)?.behind ?? route(node, post); // EVR2
+export function passOn(node: NodeParts, post: Post): Hindrance | undefined {
+  return postKeeper.of(node)?.laneOf(post)?.behind ?? route(node, post); // EVR2
 }
 
 /** Moves a post on from this node. Returns nothing if the post has gone on, or was dropped (EVR1). */
-export function route(node: EventNode, post: Post): Hindrance | undefined {
+export function route(node: NodeParts, post: Post): Hindrance | undefined {
   const { core, work } = node;
   const { path } = post;
   if (path === core.path) return arrive(node, post);
   if (isWithin(core.path, path)) return toChild(node, post);
   const isAlias = work.aliases !== null && post.meta?.[ALIAS] === undefined && work.isAlias(path, MACHINE_SEND);
-  return isAlias && !isNotice(post) && !hasReplies(post) ? node.needEvents().aliased.send(post) : toParent(node, post);
+  return isAlias && !isNotice(post) && !hasReplies(post)
+    ? postKeeper.need(node).aliased.send(post)
+    : toParent(node, post);
 }
 
-function toParent(node: EventNode, post: Post): Hindrance | undefined {
+function toParent(node: NodeParts, post: Post): Hindrance | undefined {
   const { core, uplink } = node;
   if (uplink === null)
     return refuse(node, post, `${post.path} is not in the tree of ${core.path}: paths begin with its root`, "missing");
@@ -109,14 +116,14 @@ function toParent(node: EventNode, post: Post): Hindrance | undefined {
 }
 
 /** The last phase of a stop waits for acknowledgements, which would never end while others keep sending. */
-function isTooLate(node: EventNode, { from, acceptedBy }: Post): boolean {
-  return node.hasLeftLines || (node.phase === "leaving" && from !== node.core.path && acceptedBy !== node);
+function isTooLate(node: NodeParts, { from, acceptedBy }: Post): boolean {
+  return node.takesNothingMore || (node.phase === "leaving" && from !== node.core.path && acceptedBy !== node);
 }
 
-function toChild(node: EventNode, post: Post): Hindrance | undefined {
+function toChild(node: NodeParts, post: Post): Hindrance | undefined {
   const { core } = node;
   const { path, from } = post;
-  if (post.meta?.[ALIAS] !== undefined && node.work.aliases !== null && node.needEvents().aliased.misses(post))
+  if (post.meta?.[ALIAS] !== undefined && node.work.aliases !== null && postKeeper.need(node).aliased.misses(post))
     return undefined;
   if (isTooLate(node, post)) return stopping(node);
   if (hasReplies(post)) return toAsker(node, post); // EVR5
@@ -139,25 +146,27 @@ function childTowards(own: string, path: string): string {
 }
 
 /** An asker was running, so no list or start concerns its reply. */
-function toAsker(node: EventNode, post: Post): Hindrance | undefined {
-  const { core, clients, children, leaseChain } = node;
+function toAsker(node: NodeParts, post: Post): Hindrance | undefined {
+  const { core, children, leaseChain } = node;
   const id = childTowards(core.path, post.path);
   const link =
-    id === CLIENTS_ID ? clients?.links.get(post.path.slice(core.path.length + id.length + 2)) : children.get(id);
+    id === CLIENTS_ID
+      ? clientDesk.of(node)?.links.get(post.path.slice(core.path.length + id.length + 2))
+      : children.get(id);
   if (link === undefined) return awaitAsker(node, post, id);
   const isHeld = !link.isLocal && !isWithin(core.path, post.from) && !leaseChain.permitsRelay(post, link);
   return isHeld ? awaitLease(node) : hop(node, link, link, post); // LSC5
 }
 
 /** A new node does not know its predecessor's children yet. Clients and members of pools are forgotten between two sessions. */
-function awaitAsker(node: EventNode, post: Post, id: string): Hindrance | undefined {
+function awaitAsker(node: NodeParts, post: Post, id: string): Hindrance | undefined {
   const { core } = node;
   const mayJoin = id === CLIENTS_ID || node.isPool || core.now() < node.beganAtMs + core.options.commandTimeoutMs;
   if (!mayJoin) return dropPosts(node, [post], { why: "its asker has ended" });
   return { kind: "absent", why: "its asker has not joined" };
 }
 
-function toLink(node: EventNode, link: ChildLink, post: Post): Hindrance | undefined {
+function toLink(node: NodeParts, link: ChildLink, post: Post): Hindrance | undefined {
   const { core } = node;
   const { path, from } = post;
   if (link.isAwaited) node.owned.hurry(link.id, from === core.path ? "event" : "call");
@@ -171,10 +180,10 @@ function toLink(node: EventNode, link: ChildLink, post: Post): Hindrance | undef
   return hop(node, link, link, post);
 }
 
-function arrive(node: EventNode, post: Post): Hindrance | undefined {
+function arrive(node: NodeParts, post: Post): Hindrance | undefined {
   const { core } = node;
   if (isNotice(post)) return logNotice(node, post);
-  if (post.meta?.[MISSED] !== undefined) return node.needEvents().aliased.cameBack(post);
+  if (post.meta?.[MISSED] !== undefined) return postKeeper.need(node).aliased.cameBack(post);
   if (hasReplies(post)) return node.mayStart(post, core.now()) ? takeReplies(node, post) : awaitLease(node); // EVR5
   if (node.isPool) return toMember(node as PoolNode, post);
   if (core.machine === null) return refuse(node, post, "that node runs no machine", "forbidden");
@@ -195,7 +204,7 @@ const checkingMembers = new WeakMap<Post, ChildLink>();
 function toMember(pool: PoolNode, post: Post): Hindrance | undefined {
   const { path } = post;
   if (isTooLate(pool, post)) return stopping(pool);
-  const events = pool.needEvents();
+  const events = postKeeper.need(pool);
   const last = events.lastMember;
   let hindrance: Hindrance | undefined;
   const checker = checkingMembers.get(post);
@@ -218,7 +227,7 @@ function toMember(pool: PoolNode, post: Post): Hindrance | undefined {
 }
 
 /** Hands a post to a child, or with a null `link` to the parent. */
-function hop(node: EventNode, end: ChildLink | Uplink, link: ChildLink | null, post: Post): Hindrance | undefined {
+function hop(node: NodeParts, end: ChildLink | Uplink, link: ChildLink | null, post: Post): Hindrance | undefined {
   if (end.channel === null || link?.isAttached === false) return awaitSession(node, end, link);
   const version = sendDocument(node, link);
   const delivery = end.isLocal ? end.deliverPending() : "cannot"; // EVR2
@@ -228,26 +237,26 @@ function hop(node: EventNode, end: ChildLink | Uplink, link: ChildLink | null, p
   const peer = delivery === "done" ? peerOf(node, end, channel, link === null) : null;
   if (peer !== null) return hopWithinThread(node, peer, post, version);
   if (!channel.isFullPeer) return refuse(node, post, "that node runs no machine", "forbidden");
-  return node.needEvents().transmit(end, post, version);
+  return postKeeper.need(node).transmit(end, post, version);
 }
 
 /** Sends a child the document that is due. Returns the version for which its next post must wait, or 0 (EVR4). */
-export function sendDocument({ children }: EventNode, link: ChildLink | null): number {
+export function sendDocument({ children }: NodeParts, link: ChildLink | null): number {
   if (link === null || isAmongClients(link.path)) return 0;
   link.sendDueDocument?.();
   return orderCall(children, link, AS_CALL);
 }
 
 interface Peer {
-  readonly node: EventNode;
+  readonly node: NodeParts;
   /** Its end of the session; null if that is its uplink. */
   readonly link: ChildLink | null;
 }
 
 /** Returns null unless the other end of the session is a node with our clock. */
-function peerOf({ core }: EventNode, end: LineEnd, { session }: Channel, isParent: boolean): Peer | null {
+function peerOf({ core }: NodeParts, end: LineEnd, { session }: Channel, isParent: boolean): Peer | null {
   const node = nodesWithBoot(core, end.peerBoot).findLast(({ path }) => path === end.peerPath)?.owner as
-    | EventNode
+    | NodeParts
     | null
     | undefined;
   if (!node) return null;
@@ -256,7 +265,7 @@ function peerOf({ core }: EventNode, end: LineEnd, { session }: Channel, isParen
   return { node, link };
 }
 
-function hopWithinThread(from: EventNode, { node, link }: Peer, post: Post, version: number): Hindrance | undefined {
+function hopWithinThread(from: NodeParts, { node, link }: Peer, post: Post, version: number): Hindrance | undefined {
   if (from.core.tap !== null || node.core.tap !== null) show(from, node, post, link === null ? "down" : "up");
   const lacksDocument = version === 0 ? undefined : awaitDocument(node, version);
   if (lacksDocument !== undefined) return lacksDocument;
@@ -270,7 +279,7 @@ function hopWithinThread(from: EventNode, { node, link }: Peer, post: Post, vers
 }
 
 /** Shows a hop within the thread as the message that it would be between threads. */
-function show({ core }: EventNode, { core: to }: EventNode, post: Post, direction: "down" | "up"): void {
+function show({ core }: NodeParts, { core: to }: NodeParts, post: Post, direction: "down" | "up"): void {
   if (post.shownFor?.has(to.path) === true) return;
   (post.shownFor ??= new Set()).add(to.path);
   const messages = [new OutgoingEvents(core, direction, post, 0) as EventMessage];
@@ -280,18 +289,18 @@ function show({ core }: EventNode, { core: to }: EventNode, post: Post, directio
 
 // Hindrances
 
-function stopping({ core }: EventNode): Hindrance {
+function stopping({ core }: NodeParts): Hindrance {
   return { kind: "absent", why: `${core.path} is stopping`, isOfStop: true };
 }
 
-function notWorking(node: EventNode): Hindrance | undefined {
+function notWorking(node: NodeParts): Hindrance | undefined {
   const refusal = node.refusal();
   return refusal === null ? undefined : { kind: "absent", why: refusal.message, isOfStop: node.phase !== "running" };
 }
 
-function awaitSession(node: EventNode, end: LineEnd, link: ChildLink | null): Hindrance {
+function awaitSession(node: NodeParts, end: LineEnd, link: ChildLink | null): Hindrance {
   const { isLeaving } = node.core;
-  const whenOver = node.needEvents().whenOpened(end.peerPath);
+  const whenOver = postKeeper.need(node).whenOpened(end.peerPath);
   if (link === null) return { kind: "silent", why: end.absence, whenOver };
   const isComing = !isLeaving && (link.isAwaited || link.state === "opening");
   const hasLeftSince = isLeaving && link.state === "left" && node.ending.departure.hadBegunAt(link.lastHeardAtMs);
@@ -299,18 +308,18 @@ function awaitSession(node: EventNode, end: LineEnd, link: ChildLink | null): Hi
   return { kind: isComing ? "busy" : "absent", why: link.absence, isOfStop, whenOver };
 }
 
-function awaitTurn({ core }: EventNode): Hindrance {
+function awaitTurn({ core }: NodeParts): Hindrance {
   return { kind: "busy", why: "earlier messages come first", whenOver: (wake) => core.options.clock.defer(wake) };
 }
 
 /** A process that keeps stalling is confirmed only for a moment, which a timer would miss. */
-function awaitLease({ core, leaseChain }: EventNode): Hindrance {
+function awaitLease({ core, leaseChain }: NodeParts): Hindrance {
   const why = `the process of ${core.path} has not heard from its parent`;
   return { kind: "silent", why, whenOver: (wake) => leaseChain.whenResumed(wake) };
 }
 
 /** Returns nothing if the node has this version of its parent's document (EVR4). */
-export function awaitDocument({ work, uplink }: EventNode, version: number): Hindrance | undefined {
+export function awaitDocument({ work, uplink }: NodeParts, version: number): Hindrance | undefined {
   const { synchronizer } = work;
   const { receivedVersion } = synchronizer;
   if (version <= receivedVersion) return undefined;

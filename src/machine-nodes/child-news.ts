@@ -15,6 +15,7 @@ import type { ChildLink } from "../tree/node/children/child-link.js";
 import { type ChildRun, ChildRuns, type ChildRunsPort } from "../events/child-runs.js";
 import { FailedStarts, type NodeChildFailedEvent } from "./failed-starts.js";
 import type { NodeRuntime } from "../tree/node/runtime.js";
+import { followChildren } from "../events/event-node.js";
 
 /** The children whose news the machine gets in one event-loop iteration. */
 const SLICE_CHILDREN = 100;
@@ -74,7 +75,7 @@ export class ChildNews implements ChildRunsPort {
       if (event !== null) this.#add({ run: null, event });
     });
     const runs = new ChildRuns(this);
-    runtime.followChildren(runs);
+    followChildren(runtime, runs);
     for (const link of runtime.children.all()) {
       for (const each of link.pool?.memberLinks ?? [link]) runs.review(each as ChildLink);
     }

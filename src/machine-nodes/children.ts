@@ -12,7 +12,7 @@ import {
   TEMPLATE_OPTIONS,
 } from "../tree/node/options/child-options.js";
 import type { NodeOptions } from "../tree/node/options/options.js";
-import type { NodeExtension } from "../node-api/node.js";
+import type { Endpoint, Node, NodeExtension } from "../node-api/node.js";
 import { isGuard } from "../confinement/actor-rules.js";
 import type { InnerStarter, NodeRuntime } from "../tree/node/runtime.js";
 import { keepLastView } from "./views/last-views.js";
@@ -23,6 +23,7 @@ import {
   resolveMachine,
   type SingletonInput,
 } from "../node-api/machine-options.js";
+import { proxyOf, setProxy } from "../node-api/proxy.js";
 
 export type AllNodeOptions = Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions;
 
@@ -109,7 +110,7 @@ export function withStarter(
         const given = token !== undefined && typeof args === "function" ? (args as SingletonInput)({ token }) : args;
         const node = create({ ...inherited(parent), path, ...own, input: given });
         keepLastView(parent, link, node);
-        (coreOf(node) as NodeCore).proxy = proxyBelow(parent);
+        setProxy(coreOf(node) as NodeCore, proxyBelow(parent));
         return node;
       }),
   };
@@ -121,8 +122,8 @@ export function withStarter(
  * Calls through a proxy share its routes, and can outlive the child. They skip the nodes between the two, so a node with
  * `authorize` or `confine` is no proxy, and nor is one above it.
  */
-function proxyBelow({ core, userNode }: NodeRuntime): object | null {
-  return isGuard(core) ? null : (core.proxy ?? userNode);
+function proxyBelow({ core, userNode }: NodeRuntime): Endpoint | null {
+  return isGuard(core) ? null : (proxyOf(core) ?? (userNode as Node | null));
 }
 
 /** Such a child has no options of its own, so it is observed and timed like its parent. */

@@ -8,8 +8,7 @@
  */
 import { isFailure } from "../../machines/supervision/supervised-child.js";
 import type { SupervisionDecision } from "../../machines/supervision/supervision.js";
-import { propertyOf, textOf } from "../base/mishaps.js";
-import { isError } from "../statechart/stored-error.js";
+import { isError, propertyOf, textOf } from "../base/mishaps.js";
 import type { ChildExit } from "../tree/supervision/starter.js";
 
 /** The event that `nodeChildren` sends for a supervised child that cannot start. It can repeat, and `up` can follow. */

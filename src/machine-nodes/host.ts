@@ -52,6 +52,7 @@ import { Outbox } from "./events/outbox.js";
 import { Projections } from "./projections.js";
 import type { ReplyOrigin } from "../events/open-asks.js";
 import { sendReply } from "./asks/send-reply.js";
+import { postKeeper } from "../events/event-node.js";
 
 /** The longest code that `fail` takes. */
 const CODE_LENGTH_MAX = 64;
@@ -66,6 +67,7 @@ export function machineHostOf(node: object): MachineHost | undefined {
 }
 
 export class MachineHost implements HostedMachine, Receiver {
+  hasCrashed = false;
   restarts = 0;
   /** The machine has started, and `reported` has yet to give its first state. */
   isStateDue = false;
@@ -178,7 +180,7 @@ export class MachineHost implements HostedMachine, Receiver {
   async drain(): Promise<void> {
     const { runtime } = this;
     const { core, work } = runtime;
-    await waitUntil(core, () => !work.hasCommands && runtime.events?.delaysStop(core.path) !== true); // MHO4
+    await waitUntil(core, () => !work.hasCommands && postKeeper.of(runtime)?.delaysStop(core.path) !== true); // MHO4
     this.deliverDocuments();
     this.actor?.stop();
     const aborted = drainAbortedWork(runtime, OWN_MACHINE);
@@ -324,7 +326,7 @@ export class MachineHost implements HostedMachine, Receiver {
     try {
       this.#logCrash(step);
     } finally {
-      if (!ending.recoversItself) core.hasCrashed = true;
+      if (!ending.recoversItself) this.hasCrashed = true;
       core.options.clock.defer(() => void this.#failNode(step.thrown));
     }
   }

@@ -11,6 +11,7 @@ import type { NodeOptions } from "../tree/node/options/options.js";
 import { resolveNodeOptions } from "../tree/node/options/resolve-options.js";
 import { NodeRuntime } from "../tree/node/runtime.js";
 import type { WaitOptions } from "../tree/node/wait.js";
+import { FEATURES } from "./features.js";
 
 const AS_FOR_NODES = [
   "transport",
@@ -87,6 +88,7 @@ export function createClient(options: ClientOptions): Client {
   const runtime = new NodeRuntime(
     `${clientsPath(root)}.${name}.${randomId(resolved.random, INSTANCE_LENGTH)}`,
     resolved,
+    FEATURES,
   );
   const node = new RunningNode(runtime);
   runtime.begin();

@@ -50,6 +50,8 @@ import { followTree, readTree } from "../inspection/view/viewer.js";
 import { type ChildView, childView, type NodeStatus } from "../tree/node/views.js";
 import { untilState, type WaitOptions } from "../tree/node/wait.js";
 import { type Health, healthOf } from "../tree/node/obstacles.js";
+import { FEATURES } from "./features.js";
+import { clientDesk } from "../clients/feature.js";
 
 /** Creates a node of the tree alone. The public `createNode` adds the actors' directories. @throws InvalidOptionError, InvalidPathError */
 export function createNode(
@@ -60,7 +62,7 @@ export function createNode(
   const resolved = resolveNodeOptions(logger === null ? given : { ...given, logger });
   if (resolved.autonomous && isSupervised(given)) throw supervisedAutonomyError();
   const machine = resolveMachine("", options);
-  const runtime = new NodeRuntime(options.path, resolved);
+  const runtime = new NodeRuntime(options.path, resolved, FEATURES);
   const node = new RunningNode(runtime);
   resolved.telemetry?.attach(node);
   if (machine !== null) new MachineHost(node, runtime, machine).attach();
@@ -326,7 +328,7 @@ export class RunningNode implements Node {
   }
 
   clients(): readonly ClientView[] {
-    return this.#runtime.clients?.list() ?? [];
+    return clientDesk.of(this.#runtime)?.list() ?? [];
   }
 
   tree(path: string, options: TreeOptions = {}): Promise<readonly TreeRow[]> {

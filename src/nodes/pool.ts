@@ -6,10 +6,11 @@ import type { StartContext, StartedChild } from "../tree/supervision/starter.js"
 import { RunningNode } from "./create-node.js";
 import { TicketIssuer } from "../pools/direct/tickets.js";
 import type { OwnedChildSpec } from "../tree/node/options/child-options.js";
-import { type PoolOptions, resolvePoolOptions } from "../tree/node/options/pool-options.js";
+import { type PoolOptions, resolvePoolOptions } from "../pools/pool-options.js";
 import { PoolRuntime } from "../pools/pool-runtime.js";
 import { Balancer } from "../pools/balancer.js";
 import type { InnerStarter, NodeRuntime } from "../tree/node/runtime.js";
+import { FEATURES } from "./features.js";
 
 /**
  * A child that stands for the replicas of a service. They join it under ids of their own (`memberPath`), and are forgotten when
@@ -39,7 +40,7 @@ export function pool(id: string, options: PoolOptions = {}): OwnedChildSpec {
       link.pool = balancer;
       // Tickets outlast a restart of the pool's node.
       const issuer = resolved.direct ? new TicketIssuer(parent.core, link.path) : null;
-      return { start: (context) => run(new PoolRuntime(parent, balancer, issuer), context) };
+      return { start: (context) => run(new PoolRuntime(parent, balancer, issuer, FEATURES), context) };
     },
   };
   // The parent's own deadline limits its end.

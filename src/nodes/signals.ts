@@ -12,6 +12,8 @@ import { exitAfterFailure } from "./failure-exit.js";
 import { tolerateInterruptedWaits } from "./interrupted-waits.js";
 import type { Node, StopOptions } from "../node-api/node.js";
 import { type HttpServer, ServerCloser } from "./server-closer.js";
+import { closesOwnSockets } from "../node-api/own-sockets.js";
+import { replicaContextOf } from "../node-api/replica-context.js";
 
 /** Such as SIGTERM; a type of our own, since `NodeJS.Signals` is there only with `@types/node`. */
 export type SignalName = `SIG${string}`;
@@ -120,7 +122,7 @@ export function listenForSignals(
     deferred = signals.filter((signal) => process.listenerCount(signal) === 1);
     if (isUndone || closer === undefined) return off();
     // A deploy signals the old process soon after the handover, so listen until the requests are answered.
-    if (coreOf(nodeOf(node))?.isDismissed === true) await closer.destroy(beforeTimeoutMs);
+    if (coreOf(nodeOf(node))?.owner?.ending.isDismissed === true) await closer.destroy(beforeTimeoutMs);
     else void closer.destroy();
     off();
   };
@@ -141,7 +143,7 @@ function raiseAgain(signal: NodeJS.Signals): void {
 /** Tells the node's parent, and a replica, that the process is about to end. `target` is a node or an application. */
 export function announceSignal(target: object): void {
   const core = coreOf(nodeOf(target));
-  core?.replica?.life.signalled();
+  replicaContextOf(core)?.life.signalled();
   if (core?.isClient === false) core.owner?.reporter.announceSignal();
 }
 
@@ -150,7 +152,8 @@ function nodeOf(target: object): object {
 }
 
 async function prepareStop(target: object, closer: ServerCloser | undefined, before: () => unknown): Promise<void> {
-  const closed = coreOf(nodeOf(target))?.closesOwnSockets === true ? closer?.closeRequests() : closer?.close();
+  const core = coreOf(nodeOf(target));
+  const closed = core !== undefined && closesOwnSockets.has(core) ? closer?.closeRequests() : closer?.close();
   try {
     await before();
   } finally {

@@ -31,7 +31,7 @@ import { orderCall } from "../tree/node/children/call-order.js";
 import type { Children } from "../tree/node/children/children.js";
 import type { PoolEntrance } from "../tree/node/children/pool-entrance.js";
 import type { NodeCore } from "../tree/node/core/core.js";
-import type { ResolvedPoolOptions } from "../tree/node/options/pool-options.js";
+import type { ResolvedPoolOptions } from "./pool-options.js";
 import type { Member } from "./member.js";
 import type { Members, MembersPort } from "./members.js";
 import { Attempt, type AttemptPort, PoolCall } from "./pool-call.js";

@@ -5,7 +5,7 @@
 import { resolveSupervision } from "../tree/node/options/child-options.js";
 import { NODE_DEFAULTS } from "../tree/node/options/defaults.js";
 import type { ResolvedNodeOptions } from "../tree/node/options/options.js";
-import type { ResolvedPoolOptions } from "../tree/node/options/pool-options.js";
+import type { ResolvedPoolOptions } from "./pool-options.js";
 
 /** The options that a pool takes from its parent unchanged. */
 type Inherited =

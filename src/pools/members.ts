@@ -16,10 +16,11 @@ import { senderId, upSubject } from "../tree/protocol/subjects.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { Children } from "../tree/node/children/children.js";
 import type { NodeCore } from "../tree/node/core/core.js";
-import { KEY_HEADER, type ResolvedPoolOptions } from "../tree/node/options/pool-options.js";
+import type { ResolvedPoolOptions } from "./pool-options.js";
 import { isMembersFault, isTimeout, Member } from "./member.js";
 import { mayStarveAt, outerMember } from "./outer-member.js";
 import type { PoolMember } from "./pool-status.js";
+import { KEY_HEADER } from "../tree/node/caller/call-key.js";
 
 export interface MembersPort {
   readonly core: NodeCore;

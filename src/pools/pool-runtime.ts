@@ -8,23 +8,23 @@
 import { type ChildCounts, NO_CHILDREN } from "../../machines/node/thresholds.js";
 import type { Subscription } from "../tree/transport/transport.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
-import type { ChildRuns } from "../events/child-runs.js";
 import { DirectPool } from "./direct/direct-pool.js";
 import type { TicketIssuer } from "./direct/tickets.js";
-import type { PoolNode } from "../events/event-node.js";
+import { childRunsOf, type PoolNode } from "../events/event-node.js";
 import { takeBack } from "../inspection/operating/child-actions.js";
 import type { Balancer } from "./balancer.js";
 import { optionsWithin } from "./inherited-options.js";
 import type { Member } from "./member.js";
 import { Members, type MembersPort } from "./members.js";
 import { NodeRuntime } from "../tree/node/runtime.js";
+import type { Feature } from "../tree/node/node-parts.js";
 
 export class PoolRuntime extends NodeRuntime implements MembersPort, PoolNode {
   /** Takes the calls of members to their own pool, too. */
   readonly pool: Balancer;
   readonly ticketKey: Uint8Array | undefined;
   readonly #direct: DirectPool | null;
-  readonly #parent: NodeRuntime;
+  readonly parent: NodeRuntime;
   readonly #members: Members;
   readonly #hints: Subscription | undefined;
   /** Members that were held at the last review. */
@@ -34,10 +34,10 @@ export class PoolRuntime extends NodeRuntime implements MembersPort, PoolNode {
   #wasFull = false;
   #wasReady = false;
 
-  constructor(parent: NodeRuntime, pool: Balancer, issuer: TicketIssuer | null) {
-    super(pool.path, optionsWithin(parent.core.options, pool.options));
+  constructor(parent: NodeRuntime, pool: Balancer, issuer: TicketIssuer | null, features: readonly Feature[]) {
+    super(pool.path, optionsWithin(parent.core.options, pool.options), features);
     this.pool = pool;
-    this.#parent = parent;
+    this.parent = parent;
     const isOfElectedRoot = parent.isRoot && parent.core.options.epochStore?.isElected === true;
     if (isOfElectedRoot && this.uplink !== null) this.uplink.electedRootBoot = parent.core.boot; // PN3
     this.#members = new Members(this, pool.options);
@@ -53,11 +53,6 @@ export class PoolRuntime extends NodeRuntime implements MembersPort, PoolNode {
   override get counts(): ChildCounts {
     const ready = this.#members.ready.length;
     return { ...NO_CHILDREN, expected: ready, ready, joinedMissing: Math.max(0, this.pool.options.membersMin - ready) }; // PN1
-  }
-
-  /** To the machine of its parent, the members stand in for the pool. */
-  override get childRuns(): ChildRuns | null {
-    return this.#parent.childRuns;
   }
 
   override get isPool(): boolean {
@@ -92,7 +87,7 @@ export class PoolRuntime extends NodeRuntime implements MembersPort, PoolNode {
   }
 
   override shutDown(timeoutMs: number, why: string): void {
-    const { isTree, spared, leftMs } = this.#parent.ending.departure; // PN2
+    const { isTree, spared, leftMs } = this.parent.ending.departure; // PN2
     const withinMs = leftMs === Infinity ? Math.min(timeoutMs, this.core.options.shutdownTimeoutMs) : timeoutMs;
     void this.ending.departure.begin({
       reason: isTree ? "shutdown" : "stopped",
@@ -116,7 +111,7 @@ export class PoolRuntime extends NodeRuntime implements MembersPort, PoolNode {
 
   override close(): boolean {
     this.#withdraw();
-    for (const link of this.children.all()) this.childRuns?.ended(link);
+    for (const link of this.children.all()) childRunsOf(this)?.ended(link);
     return super.close();
   }
 

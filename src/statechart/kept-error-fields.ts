@@ -6,10 +6,9 @@
  * `failureOf` and `taskFailureOf` read, which a handler has declared for its callers.
  */
 import { isBytes } from "../base/realms.js";
-import { codeOf, propertyOf, shortened } from "../base/mishaps.js";
+import { codeOf, isError, propertyOf, shortened } from "../base/mishaps.js";
 import { isSecretName, redactedStart } from "../base/secrets.js";
 import { PayloadEncoder } from "../tree/protocol/payloads/payload-encoder.js";
-import { isError } from "./stored-error.js";
 
 const FIELDS_MAX = 32;
 

@@ -1,9 +1,8 @@
 /** Converts what a task handler or a workflow step threw into the form that is stored. */
-import { types } from "node:util";
 import type { StoredError } from "../../machines/state/stored-error.js";
 import { shapeOf } from "../../machines/state/value-shape.js";
 import { isDueToCancellation, type StepError } from "../../machines/workflows/retry.js";
-import { codeOf, printedDataOf, propertyOf, shortened, textOf } from "../base/mishaps.js";
+import { codeOf, isError, printedDataOf, propertyOf, shortened, textOf } from "../base/mishaps.js";
 import { DURATION_MAX_MS } from "../base/option-checks.js";
 import { isDate } from "../base/realms.js";
 import { isSecretName, redactedStart } from "../base/secrets.js";
@@ -160,10 +159,6 @@ function dataOf(thrown: object): unknown {
 /** The same rule as for calls: an error's `details` are public if it also says whether it is `retryable`. */
 function isMeantForCallers(thrown: unknown): boolean {
   return typeof propertyOf(thrown, "retryable") === "boolean";
-}
-
-export function isError(value: unknown): boolean {
-  return unlessItThrows(() => types.isNativeError(value) || value instanceof Error) ?? false;
 }
 
 function partsOf(thrown: unknown): readonly unknown[] {

@@ -9,6 +9,7 @@ import type { ChildLink } from "../../src/tree/node/children/child-link.js";
 import { encodePayload } from "../../src/tree/protocol/payloads/payload.js";
 import { World } from "../tree/node/kit.js";
 import { operatedTree } from "./operated-tree.js";
+import { incidentLog } from "../../src/inspection/operating/incidents.js";
 
 const story = (incidents: readonly Incident[]) => incidents.map(({ kind, path }) => `${kind} ${path}`);
 const fail = (text: unknown): never => {
@@ -145,7 +146,7 @@ describe("incidents", () => {
       "shop",
       resolveNodeOptions({ path: "shop", children: [{ id: "a" }], clock, transport }),
     );
-    const [incidents, link] = [root.needIncidents(), root.children.get("a") as ChildLink];
+    const [incidents, link] = [incidentLog.need(root), root.children.get("a") as ChildLink];
     const good = { id: "1", atMs: 8e15, kind: "loss", path: "shop.a.x", text: "", by: "", caller: "" };
     const bad = [{ path: "shop.ab" }, { kind: "later" }, { text: 1 }, { atMs: -1 }].map((part, id) => ({
       ...good,

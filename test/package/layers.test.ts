@@ -23,6 +23,14 @@ const LAYERS = [
   ["tasks"],
   ["coordination"],
   ["log"],
+  ["nodes"],
+  ["machine-nodes"],
+  ["node-api"],
+  ["pools"],
+  ["events"],
+  ["inspection"],
+  ["processes", "clients", "confinement"],
+  ["statechart"],
   ["tree"],
   ["base"],
   ["machines"],
@@ -66,17 +74,14 @@ const MODULES: Record<string, Record<string, string[]>> = {
     host: [],
   },
   log: { postgres: ["."], raft: ["."], ".": [] },
+  inspection: { "feature.ts": ["operating"], operating: ["view"], view: ["."], watch: [], ".": [] },
+  statechart: { crash: ["."], ".": [] },
   tree: {
-    node: ["node/operating", "node/clients", "node/ending", "watch", "crash"],
-    "node/operating": ["node/view"],
-    "node/clients": ["node/heartbeat"],
-    "node/view": ["node/heartbeat", "node/caller"],
+    node: ["node/ending", "node/heartbeat", "node/caller"],
     "node/ending": ["node/owned-children", "node/parent"],
     "node/heartbeat": ["node/owned-children", "node/parent", "node/coordination"],
-    "node/caller": ["node/direct"],
-    "node/direct": ["node/routing", "node/pools"],
+    "node/caller": ["node/routing"],
     "node/routing": ["node/children", "node/parent", "node/handlers"],
-    "node/pools": ["node/children"],
     "node/owned-children": ["node/children"],
     "node/children": ["node/core"],
     "node/parent": ["node/core"],
@@ -84,10 +89,7 @@ const MODULES: Record<string, Record<string, string[]>> = {
     "node/coordination": ["node/core"],
     "node/core": ["node/options", "session", "calls"],
     "node/options": ["supervision"],
-    watch: ["transport"],
-    crash: ["statechart"],
-    statechart: ["protocol"],
-    supervision: ["transport", "crash"],
+    supervision: ["transport"],
     calls: ["protocol"],
     session: ["transport"],
     "transport/postgres": ["transport"],
@@ -200,6 +202,23 @@ describe("layers", () => {
   it("know no test, example or benchmark", () => {
     const outside = IMPORTS.filter(({ target }) => target !== null && !/^(?:machines|src)\//.test(target));
     expect(outside.map(({ file, specifier }) => `${file} imports ${specifier}`)).toEqual([]);
+  });
+});
+
+describe("the core", () => {
+  it("imports only its own machines", () => {
+    const ofCore = IMPORTS.filter(({ file }) => folderOf(file) === "tree");
+    const foreign = ofCore.filter(({ target }) => /^machines\/(?!node\/|supervision\/|state\/)/.test(target ?? ""));
+    expect(foreign.map(({ file, specifier }) => `${file} imports ${specifier}`)).toEqual([]);
+  });
+});
+
+describe("folders", () => {
+  it("have at most 40 files side by side", () => {
+    const files = globSync("{machines,src,test}/**/*.{ts,tsx}", { cwd: ROOT, ignore: "**/node_modules" });
+    const counts = new Map<string, number>();
+    for (const file of files) counts.set(dirname(file), (counts.get(dirname(file)) ?? 0) + 1);
+    expect([...counts].filter(([, count]) => count > 40)).toEqual([]);
   });
 });
 

@@ -28,6 +28,8 @@ import type { ChunkDelivery } from "../../tasks/worker/chunk-sender.js";
 import { type ActorsInternals, INTERNALS } from "./subscription.js";
 import { Watches } from "./watches/watches.js";
 import { runtimeOf } from "../../node-api/runtime-of.js";
+import { stopCauseOf } from "../../tree/node/core/stop-cause.js";
+import { proxyOf } from "../../node-api/proxy.js";
 
 const byEndpoint = new WeakMap<Endpoint, Actors>();
 
@@ -76,8 +78,8 @@ class ActorsOfNode implements Actors {
 
   constructor(node: Endpoint, runtime: NodeRuntime, as?: { readonly caller: string; readonly closed: AbortSignal }) {
     const ended = new AbortController();
-    const end = (): void => ended.abort(new NodeEndedError(node.path, runtime.core.whyFailed ?? "create a new one"));
-    const proxy = as === undefined ? (runtime.core.proxy as Endpoint | null) : node;
+    const end = (): void => ended.abort(new NodeEndedError(node.path, stopCauseOf(runtime.core) ?? "create a new one"));
+    const proxy = as === undefined ? proxyOf(runtime.core) : node;
     this.#node = node;
     this.#runtime = runtime;
     this.#ended = ended.signal;

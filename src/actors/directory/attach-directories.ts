@@ -2,14 +2,17 @@
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../node-api/node.js";
 import { Forbidden } from "../../tree/node/routing/built-in-lane.js";
-import type { NodeFeature, NodeRuntime } from "../../tree/node/runtime.js";
+import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { rootOf } from "../../tree/protocol/path.js";
 import { directoryHandler } from "./host-directory.js";
 import { liveDirectoryHandler } from "./live-directory.js";
 import { liveAnswers, type LiveNotice, NOTIFY_LIVE, READ_LIVE } from "./live-protocol.js";
+import { FEATURES } from "../../nodes/features.js";
+import type { Feature } from "../../tree/node/node-parts.js";
 
-const DIRECTORIES: NodeFeature = {
-  rootHandler: (root, name) => directoryHandler(root, name) ?? liveDirectoryHandler(root, name),
+const DIRECTORIES: Feature = {
+  handler: (node, name) =>
+    node.isRoot ? (directoryHandler(node, name) ?? liveDirectoryHandler(node, name)) : undefined,
   builtIns: {
     [READ_LIVE]: ({ core }, input) => liveAnswers.get(core)?.readInTurn(input) ?? null,
     [NOTIFY_LIVE]: ({ core }, input, { caller }) => {
@@ -19,7 +22,9 @@ const DIRECTORIES: NodeFeature = {
   },
 };
 
+const WITH_DIRECTORIES: readonly Feature[] = [...FEATURES, DIRECTORIES];
+
 export function attachDirectories(node: Endpoint): void {
   const runtime = coreOf(node)?.owner as NodeRuntime | null | undefined;
-  if (runtime) runtime.feature = DIRECTORIES;
+  if (runtime) runtime.features = WITH_DIRECTORIES;
 }

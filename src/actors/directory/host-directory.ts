@@ -19,7 +19,7 @@ import type { Caller } from "../../tree/node/caller/caller.js";
 import { exits } from "../../tree/node/caller/exits.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { type Executor, InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
-import { deathEvidenceOf, formerRootOf } from "../../tree/node/core/death-evidence.js";
+import { deathEvidenceOf } from "../../tree/node/core/death-evidence.js";
 import {
   directoryEvents,
   type KindListing,
@@ -28,6 +28,7 @@ import {
   RENEWALS_PER_LEASE,
   toHostReport,
 } from "./protocol.js";
+import { formerRootOf } from "../../coordination/replicas/root-succession.js";
 
 export interface HostDirectoryPort {
   readonly core: NodeCore;

@@ -16,7 +16,7 @@ import { endSubject } from "../../tree/protocol/subjects.js";
 import type { Caller } from "../../tree/node/caller/caller.js";
 import type { Children } from "../../tree/node/children/children.js";
 import type { OpenLink } from "../../tree/node/children/pool-entrance.js";
-import type { ExpectedReplicas, NodeCore } from "../../tree/node/core/core.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
 import { deathEvidenceOf } from "../../tree/node/core/death-evidence.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import {
@@ -35,10 +35,11 @@ import {
   toLiveReport,
 } from "./live-protocol.js";
 import { ListedReplica, type ListedReplicaPort } from "./live-replica.js";
+import { type ExpectedReplicas, onExpectedReplicas } from "../../coordination/replicas/root-succession.js";
 
 interface Root extends Pick<ListedReplicaPort, "core" | "caller"> {
   readonly children: Children;
-  readonly pulse: { latenessMs(nowMs: number): number };
+  readonly pulse: { readonly resumedAtMs: number | undefined; noteLateness(): void };
 }
 
 interface Entry {
@@ -70,7 +71,7 @@ export function liveDirectoryHandler(root: Root, name: string): PreparedHandler 
 export function answerLive(root: Root, name: string, input: unknown, caller: string | null): unknown {
   const directory = directories.get(root.core) ?? new LiveDirectory(root);
   directories.set(root.core, directory);
-  root.core.noteLateness(root.pulse.latenessMs(root.core.now()));
+  root.pulse.noteLateness();
   if (name === FIND_LIVE) return directory.find(toLiveQuestion(input));
   if (caller === null) throw new InvalidInput("the request does not name its caller");
   return directory.report(caller, toLiveReport(input));
@@ -81,6 +82,7 @@ class LiveDirectory implements ListedReplicaPort {
   readonly caller: Caller;
   rollCall: number | null = null;
   readonly #children: Children;
+  readonly #pulse: Root["pulse"];
   /** The replicas that have yet to answer the roll call, by path. */
   readonly #called = new Map<string, ListedReplica>();
   readonly #replicas = new Map<string, ListedReplica>();
@@ -88,13 +90,13 @@ class LiveDirectory implements ListedReplicaPort {
   #incompleteUntilMs: number;
   #registrations = 0;
 
-  constructor({ core, caller, children }: Root) {
+  constructor({ core, caller, children, pulse }: Root) {
+    this.#pulse = pulse;
     this.#children = children;
     this.core = core;
     this.caller = caller;
     this.#incompleteUntilMs = core.now() + rebuildMsOf(core);
-    core.onExpectedReplicas = (expected) => this.#expect(expected);
-    if (core.expectedReplicas !== null) this.#expect(core.expectedReplicas);
+    onExpectedReplicas(core, (expected) => this.#expect(expected));
     const forget = deathEvidenceOf(core)?.listen(({ path, evidence }) => {
       if (evidence !== "exited") return; // EV3
       const replica = this.#replicas.get(path);
@@ -187,7 +189,7 @@ class LiveDirectory implements ListedReplicaPort {
 
   /** Asks all replicas to report after an outage, and waits for them as long as a new root does (LD5). */
   #callRoll(): void {
-    const { reconnectedAtMs } = this.core;
+    const reconnectedAtMs = this.#pulse.resumedAtMs;
     if (reconnectedAtMs === undefined) return;
     const leftMs = reconnectedAtMs + rebuildMsOf(this.core) - this.core.now();
     if (leftMs > 0 && this.rollCall === reconnectedAtMs) return;

@@ -14,6 +14,7 @@ import { liveSenders } from "./live-senders.js";
 import { hasSentTo, ownOutboxOf } from "./outbox.js";
 import { liveSenderNamed, post, postToDurable } from "./post-message.js";
 import { logIfUnknownTo } from "./unknown-messages.js";
+import { proxyOf } from "../../node-api/proxy.js";
 
 /** So many replies from one child's subtree are in flight at the root. The others wait in their lanes. */
 const RELAYED_MAX = 256;
@@ -46,7 +47,7 @@ export function connectAsks(): void {
  */
 function replyFrom(node: Endpoint, message: ActorReply): boolean {
   const replica = replicaMessengerOf(node);
-  const via = replica?.node ?? (coreOf(node)?.proxy as Endpoint | null | undefined) ?? node;
+  const via = replica?.node ?? proxyOf(coreOf(node)) ?? node;
   const hasWay = hasSentTo(via, message.kind) || (replica !== undefined && durableKindNames.has(message.kind));
   if (hasWay && replica !== undefined) replica.send(message);
   else if (hasWay) postToDurable(node, message);

@@ -4,8 +4,9 @@
  */
 import { shortened, textOf } from "../../base/mishaps.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { OperatedNode } from "../../inspection/operating/operated-node.js";
 import { type GivenUpActor, givenUpText } from "../../inspection/given-up-actor.js";
+import type { NodeParts } from "../../tree/node/node-parts.js";
+import { incidentLog } from "../../inspection/operating/incidents.js";
 
 interface Unnoted {
   readonly latest: GivenUpActor;
@@ -32,7 +33,8 @@ function flush(core: NodeCore, byKind: Map<string, Unnoted | null>, kind: string
   byKind.delete(kind);
   if (!unnoted || core.isOver) return;
   const { latest, others, cause } = unnoted;
-  (core.owner as OperatedNode | null)?.needIncidents().note("failure", core.path, givenUpText(latest, others, cause));
+  const node = core.owner as NodeParts | null;
+  if (node !== null) incidentLog.need(node).note("failure", core.path, givenUpText(latest, others, cause));
   byKind.set(kind, null);
   core.wait(() => flush(core, byKind, kind), INTERVAL_MS);
 }

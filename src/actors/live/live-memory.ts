@@ -1,6 +1,6 @@
 /** Counts what a replica holds for live actors in the application's memory limit. All sizes are estimates of the heap. */
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { LiveMemory } from "../../tree/node/core/replica-context.js";
+import { type LiveMemory, replicaContextOf } from "../../node-api/replica-context.js";
 
 /** Starts and joins end at this share of the limit, so that the running actors can still send messages. */
 export const ADMISSION_SHARE = 0.9;
@@ -12,5 +12,5 @@ export const BACKLOG_MIN_BYTES = 1_048_576;
 const UNLIMITED: LiveMemory = { add: () => {}, addActorBytes: () => {}, whyFull: () => null };
 
 export function memoryOf(core: NodeCore): LiveMemory {
-  return core.replica?.liveMemory ?? UNLIMITED;
+  return replicaContextOf(core)?.liveMemory ?? UNLIMITED;
 }

@@ -15,6 +15,7 @@ import { liveOutboxOf } from "./live-outbox.js";
 import { type LiveSender, liveSenders } from "./live-senders.js";
 import { SEND } from "./messages.js";
 import { ownOutboxOf } from "./outbox.js";
+import { proxyOf } from "../../node-api/proxy.js";
 
 /** A name means a live kind only if no durable kind has it. */
 export function liveSenderNamed(name: string): LiveSender | undefined {
@@ -50,7 +51,7 @@ export function post(
 /** A replica or a proxy keeps the message, which must outlive a child that sends it in its last step. */
 export function postToDurable(host: Endpoint, message: OutgoingMessage): void {
   const replica = replicaMessengerOf(host);
-  const proxy = coreOf(host)?.proxy as Endpoint | null | undefined;
+  const proxy = proxyOf(coreOf(host));
   if (replica !== undefined) postAsReplica(host, replica, message);
   else if (!proxy) void ownOutboxOf(host).send(message);
   else void ownOutboxOf(proxy).send(message, host);

@@ -8,7 +8,7 @@ import { realClock } from "../../base/time/real-clock.js";
 import type { Workflows } from "../../workflows/api.js";
 import { CHECKS } from "../../workflows/argument-checks.js";
 import { isDeclaredWorkflow } from "../../workflows/declarations/builder.js";
-import { signalValueOf } from "../../workflows/declarations/checked-signal.js";
+import { signalValueOf } from "../../workflows/definition/checked-signal.js";
 import { checkWorkflow } from "../../workflows/definition/definition-checks.js";
 import { checkName } from "../../workflows/definition/json.js";
 import { createInTransaction } from "../../workflows/orchestration/creation.js";

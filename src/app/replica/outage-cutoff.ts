@@ -10,7 +10,7 @@ import type { Node } from "../../node-api/node.js";
 import { ownSlotsOf, withOwnSlots } from "../../tasks/worker/own-slots.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { timeoutsOf } from "../options/timeouts.js";
-import type { Handlers } from "../../tree/node/core/replica-context.js";
+import type { Handlers } from "../../node-api/replica-context.js";
 
 /** Between two pings of the storage, in milliseconds. Most stops end before the first. */
 const PING_MS = 500;

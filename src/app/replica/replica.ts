@@ -45,9 +45,10 @@ import { Succession } from "../succession/succession.js";
 import { untilReachable } from "../storage/waiting.js";
 import { shareWithRoot, watchDeaths, suspicionOf } from "../succession/watch-deaths.js";
 import type { AppStorage } from "../storage/app-storage.js";
-import type { ReplicaContext } from "../../tree/node/core/replica-context.js";
+import { type ReplicaContext, setReplica } from "../../node-api/replica-context.js";
 import { runtimeOf } from "../../node-api/runtime-of.js";
 import { connectAsks } from "../../actors/live/ask-routes.js";
+import { setStopCause } from "../../tree/node/core/stop-cause.js";
 
 type ChildrenOfApp = Extract<ResolvedAppOptions["children"], (app: App) => unknown>;
 
@@ -80,7 +81,7 @@ export class Replica implements App {
     this.#life = new Lifecycle(this.node, this.#stepsOf(options, closers), (name) =>
       this.#settings.kinds.some((kind) => kind.name === name && usesHandlers(kind)),
     );
-    runtimeOf(this.node).core.replica = this.#contextOf(options, storage);
+    setReplica(runtimeOf(this.node).core, this.#contextOf(options, storage));
     outboxOf(this.node);
     connectAsks();
     // The sockets of live actors work without the storage, and a restart would end them.
@@ -269,7 +270,7 @@ export class Replica implements App {
   #fail(err: Error): void {
     if (this.#life.resigned.aborted || this.#failure !== null) return;
     this.#failure = err;
-    runtimeOf(this.node).core.whyFailed = textOf(err);
+    setStopCause(runtimeOf(this.node).core, textOf(err));
     this.#options.logger.error({ event: "app.failed", app: this.name, err }, `${this.name} stops: ${textOf(err)}`);
     void this.node.stop({ reason: "failed" }); // AZ2
   }

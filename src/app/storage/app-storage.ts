@@ -10,7 +10,7 @@ import type { Transport } from "../../tree/transport/transport.js";
 import type { StateManager } from "../../workflows/state/state-manager.js";
 import type { RootVotes } from "../succession/root-votes.js";
 import type { StandbyList } from "../succession/standby.js";
-import type { LiveMemory } from "../../tree/node/core/replica-context.js";
+import type { LiveMemory } from "../../node-api/replica-context.js";
 
 export interface RootCheck {
   /** Resolves with the root's status once that root is known to use this storage. @throws InvalidOptionError */

@@ -4,11 +4,11 @@
  * A stalled process sees no commits either. So the storage is named only if the process has been running meanwhile.
  */
 import type { Timer } from "../../base/time/clock.js";
-import { formerRootOf } from "../../tree/node/core/death-evidence.js";
 import type { Node } from "../../node-api/node.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { timeoutsOf } from "../options/timeouts.js";
 import { runtimeOf } from "../../node-api/runtime-of.js";
+import { formerRootOf } from "../../coordination/replicas/root-succession.js";
 
 /** Slow commits are reported again after this many times `failoverMs` without one. */
 const QUIET_FAILOVERS = 6;

@@ -20,6 +20,7 @@ import type { Asked, Gone, Opened, Outcome, Outcomes, Proposal, Proposed, Renewe
 import type { FlowWindow } from "./flow-window.js";
 import { type Answered, type HostCalls, TOO_LARGE } from "./host-calls.js";
 import { Proposals, type ProposeOptions, type Sent } from "./proposals.js";
+import { stopCauseOf } from "../../tree/node/core/stop-cause.js";
 
 export interface UsedLeasePort {
   readonly node: Endpoint;
@@ -366,7 +367,7 @@ export class UsedLease {
     this.#state = state;
     if (state === "lost") {
       this.#alarm.stop();
-      const error = new LeaseLostError(this.#port.node.path, coreOf(this.#port.node)?.whyFailed ?? why);
+      const error = new LeaseLostError(this.#port.node.path, stopCauseOf(coreOf(this.#port.node)) ?? why);
       this.#abort.abort(error); // UL1
       this.#over.abort(error);
     }

@@ -5,7 +5,7 @@
  */
 import { whenAborted } from "../../base/async/abort.js";
 import { sleep } from "../../base/async/sleep.js";
-import type { ReplicaLife } from "../../tree/node/core/replica-life.js";
+import type { ReplicaLife } from "../../node-api/replica-life.js";
 import type { Endpoint } from "../../node-api/node.js";
 import type { CandidacyListener, SingletonElections } from "../../tree/node/owned-children/singletons.js";
 import { electionsOf, type Leadership } from "./elections.js";

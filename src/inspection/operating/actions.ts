@@ -1,8 +1,8 @@
 /** What operators do to a node itself. Each action answers with its effect, or with why it has none, and is recorded either way. */
 import type { BuiltInContext } from "../../tree/node/routing/built-in-lane.js";
 import type { NodeAction, NodeActionInput, NodeActionResult } from "./node-operations.js";
-import type { OperatedNode } from "./operated-node.js";
 import { recordAction, toActionInput } from "./record.js";
+import type { NodeParts } from "../../tree/node/node-parts.js";
 
 /** A restart is the parent's. */
 type OwnAction = Exclude<NodeAction, "restart">;
@@ -15,7 +15,7 @@ export function drainEnd(isSupervised: boolean): string {
 }
 
 /** For each action, why it would do nothing now; empty if it would. */
-export function whyNot(node: OperatedNode): Record<NodeAction, string> {
+export function whyNot(node: NodeParts): Record<NodeAction, string> {
   const { coordinator, children, uplink, work } = node;
   const { hold, isDraining } = work.executor;
   const stopping = when(node.phase !== "running", "it is stopping");
@@ -44,7 +44,7 @@ function when(isSo: boolean, why: string): string {
 }
 
 /** Each returns its effect, for people. */
-const EFFECTS: Readonly<Record<OwnAction, (node: OperatedNode, who: Required<NodeActionInput>) => string>> = {
+const EFFECTS: Readonly<Record<OwnAction, (node: NodeParts, who: Required<NodeActionInput>) => string>> = {
   recover({ coordinator, children }) {
     const { state } = coordinator;
     if (state === "DISCONNECTED" || state === "DEGRADED") coordinator.send({ type: "recovery.requested" });
@@ -72,12 +72,7 @@ const EFFECTS: Readonly<Record<OwnAction, (node: OperatedNode, who: Required<Nod
 };
 
 /** @throws InvalidOptionError */
-export function act(
-  action: OwnAction,
-  node: OperatedNode,
-  input: unknown,
-  { caller }: BuiltInContext,
-): NodeActionResult {
+export function act(action: OwnAction, node: NodeParts, input: unknown, { caller }: BuiltInContext): NodeActionResult {
   const { path } = node.core;
   const who = toActionInput(input);
   const why = whyNot(node)[action];

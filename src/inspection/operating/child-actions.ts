@@ -8,8 +8,9 @@ import type { ChildLink } from "../../tree/node/children/child-link.js";
 import { type BuiltInContext, Forbidden } from "../../tree/node/routing/built-in-lane.js";
 import { NOT_SUPERVISED, whyNot } from "./actions.js";
 import { type NodeActionInput, type NodeActionResult, nodeOperations } from "./node-operations.js";
-import type { OperatedNode } from "./operated-node.js";
 import { recordAction, toActionInput } from "./record.js";
+import type { NodeParts } from "../../tree/node/node-parts.js";
+import { incidentLog } from "./incidents.js";
 
 /** How long a child has to object to its restart, milliseconds. */
 const OBJECTION_MS = 3_000;
@@ -24,7 +25,7 @@ const ASK_THE_PARENT = "only its parent restarts it: call from outside its subtr
 const NO_ANSWER_YET = "it is alive, but has not said whether it allows the restart";
 
 /** @throws InvalidOptionError, Forbidden */
-export async function restart(node: OperatedNode, input: unknown, context: BuiltInContext): Promise<NodeActionResult> {
+export async function restart(node: NodeParts, input: unknown, context: BuiltInContext): Promise<NodeActionResult> {
   const { caller, child, signal } = context;
   const who = toActionInput(input);
   // To a parent that asks, any answer says that the node's `authorize` has no objection.
@@ -38,7 +39,7 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
   recordAction(node, { action: "restart", target: path, path, ...who, ...result }, caller);
   if (!result.done) return result;
   const generation = node.owned.supervision.machine.get(id)?.generation ?? 0;
-  node.needIncidents().renewals.set(child, { generation, who: { by: who.by, caller: caller ?? node.core.path } });
+  incidentLog.need(node).renewals.set(child, { generation, who: { by: who.by, caller: caller ?? node.core.path } });
   if (node.owned.isSingleton(id) && !node.owned.leads(id)) {
     node.owned.supervision.renew(id, `asked for by ${who.by}`);
     return { done: true, text: "its replica stands by for it again" };
@@ -53,7 +54,7 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
  * `pauseMs` its link stays alive, so a child also counts as silent if its next heartbeat is `OBJECTION_MS` late.
  */
 function askUnlessSilent(
-  node: OperatedNode,
+  node: NodeParts,
   child: ChildLink,
   question: Omit<Question, "timeoutMs">,
 ): Promise<Outcome | null> {
@@ -77,7 +78,7 @@ function askUnlessSilent(
   });
 }
 
-function whyNoRestart({ core, owned, isRunning }: OperatedNode, id: string): string {
+function whyNoRestart({ core, owned, isRunning }: NodeParts, id: string): string {
   if (!owned.has(id)) return NOT_SUPERVISED;
   const { machine } = owned.supervision;
   if (!isRunning || machine.isHalted) return `its supervisor ${core.path} is stopping or has failed`;
@@ -88,7 +89,7 @@ function whyNoRestart({ core, owned, isRunning }: OperatedNode, id: string): str
 }
 
 /** What becomes of the child's next incarnation. */
-function nextStart({ core, owned }: OperatedNode, id: string, signal: AbortSignal): Promise<NodeActionResult> {
+function nextStart({ core, owned }: NodeParts, id: string, signal: AbortSignal): Promise<NodeActionResult> {
   const before = owned.supervision.machine.get(id)?.generation ?? 0;
   return new Promise((resolve) => {
     const off = core.emitter.on("supervision.decided", (decided) => {
@@ -113,7 +114,7 @@ function resultOf(
 }
 
 /** For a session that has just opened: the hold is its first command. */
-export function holdAgain(node: OperatedNode, child: ChildLink): void {
+export function holdAgain(node: NodeParts, child: ChildLink): void {
   if (child.heldBoot === "" || child.heldBoot === child.boot) return;
   const { path } = node.core;
   const who = { by: path, reason: "the process before this one was held" };
@@ -123,7 +124,7 @@ export function holdAgain(node: OperatedNode, child: ChildLink): void {
 export const GIVE_BACK = "ft.node.giveBack";
 
 /** Has a held member refuse the calls that wait there, so that its pool can give them to others. */
-export function takeBack(pool: OperatedNode, member: ChildLink): void {
+export function takeBack(pool: NodeParts, member: ChildLink): void {
   void ask(pool, member, { name: GIVE_BACK, caller: pool.core.path, timeoutMs: HOLD_MS });
 }
 
@@ -135,7 +136,7 @@ interface Question {
 }
 
 function ask(
-  { core, work }: OperatedNode,
+  { core, work }: NodeParts,
   child: ChildLink,
   { name, who, caller, timeoutMs }: Question,
 ): Promise<Outcome> {

@@ -15,8 +15,10 @@ import { isBuiltIn } from "../../tree/node/routing/built-in-lane.js";
 import { whyNot } from "./actions.js";
 import { fitting, fittingLast } from "./fitting.js";
 import type { CallUnderWay, ChildDetail, NodeDetail } from "./node-operations.js";
-import type { OperatedNode } from "./operated-node.js";
 import { overloadOf } from "../../tree/node/core/overload.js";
+import type { NodeParts } from "../../tree/node/node-parts.js";
+import { routeRefusals } from "../../tree/node/routing/ticket-requests.js";
+import { concurrencyOf } from "../../tree/node/core/handler-limits.js";
 
 const CHILDREN_MAX = 200;
 const CALLS_MAX = 50;
@@ -27,13 +29,14 @@ const REPORTED_BYTES_MAX = 16_384;
 
 type Lists = "children" | "calls" | "operations" | "events";
 
-export function detailOf(node: OperatedNode, input?: unknown): NodeDetail {
+export function detailOf(node: NodeParts, input?: unknown): NodeDetail {
   const { core, children, work } = node;
   const operations = describeHandlers(work.executor.handlers);
   const totals = { children: children.size, operations: operations.length, running: 0, queued: 0, sent: 0, unsent: 0 };
   const calls = [...callsHere(node), ...callsElsewhere(node)].filter(({ state }) => ++totals[state] <= CALLS_MAX);
-  const refusals = core.routeRefusals && {
-    routeRefusals: fittingLast([...core.routeRefusals.values()], core.maxBodyBytes() / 5),
+  const refused = routeRefusals.get(core);
+  const refusals = refused && {
+    routeRefusals: fittingLast([...refused.values()], core.maxBodyBytes() / 5),
   };
   const links = listedLinks(node);
   const overload = overloadOf(core);
@@ -65,10 +68,10 @@ export function detailOf(node: OperatedNode, input?: unknown): NodeDetail {
   };
 }
 
-function conditionOf(node: OperatedNode): Omit<NodeDetail, Lists | "totals"> {
+function conditionOf(node: NodeParts): Omit<NodeDetail, Lists | "totals"> {
   const { core, coordinator, work } = node;
   const { clock, version, supervision } = core.options;
-  const { concurrency } = core;
+  const concurrency = concurrencyOf(core);
   const { state, reasons, failure } = coordinator;
   const { machineState, trouble } = node.reporter.present;
   return {
@@ -94,7 +97,7 @@ function conditionOf(node: OperatedNode): Omit<NodeDetail, Lists | "totals"> {
 }
 
 /** `id` is that of a child, or empty for the node itself. */
-function reportedOf({ core, children, reporter }: OperatedNode, id: unknown): Pick<NodeDetail, "reported"> {
+function reportedOf({ core, children, reporter }: NodeParts, id: unknown): Pick<NodeDetail, "reported"> {
   if (typeof id !== "string") return {};
   const own = reporter.reported?.state ?? UNDEFINED_PAYLOAD;
   const value = id === "" ? decodePayload(own, "state") : children.get(id)?.reported;
@@ -104,7 +107,7 @@ function reportedOf({ core, children, reporter }: OperatedNode, id: unknown): Pi
   return { reported: isShown ? { bytes, value } : { bytes } };
 }
 
-function abandonedOf({ core }: OperatedNode): Pick<NodeDetail, "abandoned"> {
+function abandonedOf({ core }: NodeParts): Pick<NodeDetail, "abandoned"> {
   const handlers = abandonedHandlersOf(core);
   if (handlers.length === 0) return {};
   const listed = handlers
@@ -113,7 +116,7 @@ function abandonedOf({ core }: OperatedNode): Pick<NodeDetail, "abandoned"> {
   return { abandoned: { count: handlers.length, oldest: fitting(listed, core.maxBodyBytes() / 5) } };
 }
 
-function programsOf({ core, owned }: OperatedNode, links: readonly ChildLink[]): Pick<NodeDetail, "programs"> {
+function programsOf({ core, owned }: NodeParts, links: readonly ChildLink[]): Pick<NodeDetail, "programs"> {
   const programs = links.flatMap(({ id, path }) => {
     const info = owned.has(id) ? owned.supervision.processOf(id) : undefined;
     if (info === undefined) return [];
@@ -138,12 +141,12 @@ function endOf(text: string): string {
   return Buffer.from(text.slice(-OUTPUT_LENGTH)).toString();
 }
 
-function listedLinks(node: OperatedNode): ChildLink[] {
+function listedLinks(node: NodeParts): ChildLink[] {
   const links = [...node.children.all()].toSorted((a, b) => Number(a.state === "alive") - Number(b.state === "alive"));
   return links.slice(0, CHILDREN_MAX);
 }
 
-function childOf({ owned, operations }: OperatedNode, link: ChildLink): ChildDetail {
+function childOf({ owned, operations }: NodeParts, link: ChildLink): ChildDetail {
   const problem = owned.singletons?.roleOf(link.id) === "standby" ? "" : sendableText(link.absence);
   const child = { path: link.path, link: link.state, critical: link.critical, problem };
   if (!owned.has(link.id)) return { ...child, supervision: null };
@@ -151,7 +154,7 @@ function childOf({ owned, operations }: OperatedNode, link: ChildLink): ChildDet
   return { ...child, supervision: { state, restart, generation, restartsLeft } };
 }
 
-function callsHere({ core, work }: OperatedNode): CallUnderWay[] {
+function callsHere({ core, work }: NodeParts): CallUnderWay[] {
   return [...work.executor.underWay, ...work.requesting.underWay].map((call) => ({
     id: call.id,
     name: call.name,
@@ -161,7 +164,7 @@ function callsHere({ core, work }: OperatedNode): CallUnderWay[] {
   }));
 }
 
-function* callsElsewhere({ core, children, work }: OperatedNode): Iterable<CallUnderWay> {
+function* callsElsewhere({ core, children, work }: NodeParts): Iterable<CallUnderWay> {
   const nowMs = core.now();
   for (const entry of work.requests.calls.underWay) {
     if (!isBuiltIn(entry.call.content.name)) yield outgoing(entry, entry.call.target || (core.parentPath ?? ""), nowMs);

@@ -17,6 +17,7 @@ import type { ChildLink } from "../../tree/node/children/child-link.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { Uplink } from "../../tree/node/parent/uplink.js";
 import { fittingLast } from "./fitting.js";
+import { perNode } from "../../tree/node/feature.js";
 
 export interface IncidentsPort {
   readonly core: NodeCore;
@@ -33,7 +34,9 @@ const KINDS_OF_CLIENTS: ReadonlySet<IncidentKind> = new Set(["failure", "drop"])
 /** The incidents that share one bound. */
 type Group = IncidentKind | `client ${IncidentKind}`;
 
-export class Incidents {
+export const incidentLog = perNode((node: IncidentsPort) => new Incidents(node));
+
+class Incidents {
   /** Links to children, and the core of a root, whose next readiness is a recovery. */
   readonly troubled = new WeakSet<object>();
   /** By link, the incarnation whose restart an operator has asked for last. */

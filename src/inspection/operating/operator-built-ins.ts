@@ -10,13 +10,12 @@ import { GIVE_BACK, restart } from "./child-actions.js";
 import { detailOf } from "./detail.js";
 import { fittingLast } from "./fitting.js";
 import { nodeOperations } from "./node-operations.js";
-import type { OperatedNode } from "./operated-node.js";
 import { recordAction, toActionRecord } from "./record.js";
+import type { NodeParts } from "../../tree/node/node-parts.js";
+import type { BuiltIn } from "../../tree/node/feature.js";
+import { incidentLog } from "./incidents.js";
 
-/** Its input is whatever the caller sent. */
-export type BuiltIn<Parts = OperatedNode> = (node: Parts, input: unknown, context: BuiltInContext) => unknown;
-
-export const OPERATOR_BUILT_INS: Readonly<Record<string, BuiltIn>> = {
+export const OPERATOR_BUILT_INS: Readonly<Record<string, BuiltIn<NodeParts>>> = {
   [nodeOperations.detail.command]: detailOf,
   [nodeOperations.incidents.command]: incidentsOf,
   [nodeOperations.recover.command]: guarded(act.bind(null, "recover")),
@@ -31,19 +30,20 @@ export const OPERATOR_BUILT_INS: Readonly<Record<string, BuiltIn>> = {
     recordAction(node, toActionRecord(input, node.core.path), caller),
 };
 
-function incidentsOf({ core, incidents }: OperatedNode, input: unknown): readonly Incident[] {
+function incidentsOf(node: NodeParts, input: unknown): readonly Incident[] {
+  const { core } = node;
   const { path = core.path } = record<{ readonly path?: string }>("input", input ?? {});
   assertPath("path", path);
-  return fittingLast(incidents?.list(path) ?? [], core.maxBodyBytes());
+  return fittingLast(incidentLog.of(node)?.list(path) ?? [], core.maxBodyBytes());
 }
 
-function giveBack({ core, work }: OperatedNode, _input: unknown, { caller }: BuiltInContext): void {
+function giveBack({ core, work }: NodeParts, _input: unknown, { caller }: BuiltInContext): void {
   if (!isFromAbove(core, caller)) throw new Forbidden(`${core.path} gives calls back only to its pool`);
   work.executor.refuseHeld("UNAVAILABLE", "it was given back to the pool");
 }
 
 /** A worker's credentials must not be enough to halt another branch. The node's `authorize`, asked by now, only narrows this. */
-function guarded(action: BuiltIn): BuiltIn {
+function guarded(action: BuiltIn<NodeParts>): BuiltIn<NodeParts> {
   return (node, input, context) => {
     const { core } = node;
     const { caller } = context;

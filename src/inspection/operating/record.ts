@@ -3,7 +3,8 @@ import { InvalidOptionError } from "../../base/errors.js";
 import { flag, record } from "../../base/option-checks.js";
 import { assertPath, pathBelow } from "../../tree/protocol/path.js";
 import type { ActionRecord, NodeActionInput } from "./node-operations.js";
-import type { OperatedNode } from "./operated-node.js";
+import type { NodeParts } from "../../tree/node/node-parts.js";
+import { incidentLog } from "./incidents.js";
 
 export const LABEL_LENGTH_MAX = 200;
 const NOTE_LENGTH_MAX = 1_024;
@@ -29,14 +30,14 @@ export function toActionRecord(input: unknown, top: string): Required<ActionReco
 }
 
 export function recordAction(
-  node: OperatedNode,
+  node: NodeParts,
   { action, target, path, by, reason, done, text }: Required<ActionRecord>,
   caller: string | null,
 ): void {
   const outcome = done === null ? " may have taken effect" : done ? "" : " did not succeed";
   const told = `${action} ${target}${reason && ` (${reason})`}${outcome}: ${text}`;
   node.core.log.warn({ event: "operator.acted", path, action, target, by, caller, reason, done }, `${by}: ${told}`);
-  node.needIncidents().note("action", path, told, { by, caller: caller ?? "" });
+  incidentLog.need(node).note("action", path, told, { by, caller: caller ?? "" });
 }
 
 function bounded(field: string, value: unknown, lengthMin: number, lengthMax: number): string {

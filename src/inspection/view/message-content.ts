@@ -4,13 +4,13 @@
  * Only a post on its way to a machine shows its events, and only the first time. A repetition, a return and a notice of
  * dropped events say what they are instead, so that no event seems to arrive twice.
  */
-import { HINDRANCE_KINDS } from "../../../machines/events/waiting.js";
 import { DROPPED, MACHINE_SEND, MISSED } from "../../tree/protocol/machine-events.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../../tree/protocol/messages.js";
 import { isEvents } from "../../tree/protocol/post.js";
 import { type SentEvents, sentEventsOf } from "./event-types.js";
 import { detailOf } from "./message-summary.js";
 import type { ShownMessage } from "./shown-messages.js";
+import { HINDRANCE_KINDS } from "../../../machines/node/hindrance.js";
 
 export const REPEATED = "(again)";
 

@@ -11,6 +11,7 @@ import type { Endpoint } from "../../node-api/node.js";
 import { runtimeOf } from "../../node-api/runtime-of.js";
 import { strictCopyOf } from "../events/event-copy.js";
 import { postEvent } from "../events/post-event.js";
+import { lossLog } from "../../events/event-node.js";
 
 /** A `replyTo` comes from a caller, so a wrong one sends nothing and crashes nothing. */
 export function sendReply(system: object, reply: Reply): void {
@@ -52,7 +53,7 @@ function sendableCopyOf(system: object, { path, actor }: ReplyAddress, reply: Re
   } catch (error) {
     const runtime = runtimeOf(requireHost(system, "reply") as Endpoint);
     const target = actor === undefined ? path : `${actor.kind}/${actor.id}`;
-    runtime.needLosses().note({ target, type: "a reply", count: 1, why: textOf(error), sender: actorNameOf(system) });
+    lossLog.need(runtime).note({ target, type: "a reply", count: 1, why: textOf(error), sender: actorNameOf(system) });
     return unsendable(reply, error);
   }
 }

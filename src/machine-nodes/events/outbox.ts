@@ -37,6 +37,7 @@ import type { Projections } from "../projections.js";
 import { addressOf, isReply, unsendable } from "../../tree/protocol/reply.js";
 import { openAsksOf } from "../../events/open-asks.js";
 import { refuseQuestion } from "../../events/refusals.js";
+import { lossLog } from "../../events/event-node.js";
 
 const POST_BYTES_MAX = 131_072;
 /** A post expires with its newest event, so its oldest one may wait this much too long. */
@@ -267,7 +268,7 @@ export class Outbox implements LanePort<OwnPost> {
     post.meta = HEADERS[content];
     post.isForParent = isForParent;
     post.openUntilMs = untilMs + POST_SPAN_MS;
-    post.log = this.node.needLosses();
+    post.log = lossLog.need(this.node);
     address(post, addressee);
     lane.push(post);
     if (listed && id !== "" && addressee === undefined) {
@@ -285,7 +286,7 @@ export class Outbox implements LanePort<OwnPost> {
   };
 
   #lose(target: string, event: unknown, sender: string | undefined, why: string): void {
-    this.node.needLosses().note({ target, type: isReply(event) ? "a reply" : typeOf(event), count: 1, why, sender });
+    lossLog.need(this.node).note({ target, type: isReply(event) ? "a reply" : typeOf(event), count: 1, why, sender });
     refuseQuestion(this.node, event, why);
   }
 

@@ -5,9 +5,9 @@ import type { MachineView } from "../../statechart/view.js";
 import type { StartableNode } from "../../tree/supervision/in-process.js";
 import type { ChildLink } from "../../tree/node/children/child-link.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import type { OperatedNode } from "../../inspection/operating/operated-node.js";
 import { historyOf } from "./history.js";
 import type { FollowAnswer } from "./operations.js";
+import type { NodeParts } from "../../tree/node/node-parts.js";
 
 /** The children whose machines had watchers when they ended. */
 const followed = new WeakSet<ChildLink>();
@@ -16,7 +16,7 @@ const followed = new WeakSet<ChildLink>();
  * Keeps the last view of the child's machine once the child has ended, unless that view cannot be sent. Its watchers are
  * expected at the next child of this link.
  */
-export function keepLastView(parent: OperatedNode, link: ChildLink, child: StartableNode): void {
+export function keepLastView(parent: NodeParts, link: ChildLink, child: StartableNode): void {
   const core = coreOf(child);
   const history = core && historyOf(core);
   link.lastView = undefined;
@@ -30,7 +30,7 @@ export function keepLastView(parent: OperatedNode, link: ChildLink, child: Start
   child.ended.then(keep).catch(() => {});
 }
 
-export function answerForAbsent({ owned, coordinator }: OperatedNode, link: ChildLink): FollowAnswer {
+export function answerForAbsent({ owned, coordinator }: NodeParts, link: ChildLink): FollowAnswer {
   const child = owned.has(link.id) ? owned.supervision.machine.get(link.id) : undefined;
   const isLeftDown = child?.state === "stopped" && child.terminated;
   // While the parent itself starts or recovers, a stopped child may only be waiting for its turn.

@@ -13,6 +13,7 @@ import { tasks } from "../../tasks/tasks.js";
 import { queuedRunCounters } from "../../workflows/orchestration/queued-runs.js";
 import type { MetricName } from "./catalogue.js";
 import { callCountsOf } from "../../actors/cluster/calls/call-counts.js";
+import { concurrencyOf } from "../../tree/node/core/handler-limits.js";
 
 export type Reading = readonly [metric: MetricName, value: number, ...labels: string[]];
 
@@ -47,7 +48,7 @@ function* ofNode(node: Node): Iterable<Reading> {
   yield ["nodes.troubled", ownTroubles];
   yield ["handlers.running", status.running];
   yield ["handlers.queued", status.queued + inPool];
-  if (core !== undefined) yield ["handlers.limit", core.concurrency];
+  if (core !== undefined) yield ["handlers.limit", concurrencyOf(core)];
   // A candidate for the root has no epoch until it leads.
   if (status.path.includes(".") || status.epoch === "") return;
   yield ["root.nodes", status.nodes];

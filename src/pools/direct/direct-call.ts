@@ -10,25 +10,14 @@ import { executorLost } from "../../tree/calls/crashes.js";
 import type { Ticket } from "../../tree/protocol/messages.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { FallbackReason } from "../../tree/node/options/activity.js";
-import { KEY_HEADER } from "../../tree/node/options/pool-options.js";
 import { FOR_ANOTHER } from "../balancer.js";
 import type { Destination } from "../../tree/node/routing/way.js";
 import type { CallerSession } from "./caller-session.js";
-import type { MemberLoss, RouteMember } from "./route-member.js";
+import type { RouteMember } from "./route-member.js";
 import type { RouteMembers } from "./route-members.js";
-import type { RouteTickets, Sharer } from "./route-tickets.js";
-
-/** A call that may take a direct route. */
-export interface RoutableCall extends OutgoingCall {
-  /** How it was sent last: directly, or through the tree for a reason. Null where no direct route is known. */
-  route: "direct" | FallbackReason | null;
-  /** Set if it is made in the name of a descendant, and so needs a shared ticket. */
-  readonly sharer: Sharer | null;
-  /** Set while the route has the call; cancel it there. */
-  directCall: DirectCall | null;
-  /** Called before an outcome that reports this loss as a crash. */
-  lostWith(loss: MemberLoss): void;
-}
+import type { RouteTickets } from "./route-tickets.js";
+import type { RoutableCall } from "../../tree/node/caller/shortcuts.js";
+import { KEY_HEADER } from "../../tree/node/caller/call-key.js";
 
 export interface DirectCallPort {
   readonly core: NodeCore;

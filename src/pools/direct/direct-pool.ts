@@ -11,7 +11,7 @@ import { membersSubject } from "../../tree/protocol/subjects.js";
 import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
 import { type Clock, NEVER_MS } from "../../base/time/clock.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { ResolvedPoolOptions } from "../../tree/node/options/pool-options.js";
+import type { ResolvedPoolOptions } from "../pool-options.js";
 import type { TicketSource } from "../balancer.js";
 import type { Members } from "../members.js";
 import { requestedOperation, type TicketIssuer } from "./tickets.js";

@@ -16,12 +16,14 @@ import type { Destination } from "../../tree/node/routing/way.js";
 import { MemberSessions, type MemberSessionsPort } from "./member-sessions.js";
 import { Route, type RoutePort } from "./route.js";
 import { requestedOperation, TicketIssuer, type TicketKey } from "./tickets.js";
+import type { RoutableCall, Shortcuts } from "../../tree/node/caller/shortcuts.js";
+import { takesDirectRoutes } from "./offers.js";
 
 export interface DirectRoutesPort extends MemberSessionsPort {
   readonly work: { readonly executor: Executor; wayTo(path: string, name: string): Destination };
 }
 
-export class DirectRoutes implements RoutePort {
+export class DirectRoutes implements RoutePort, Shortcuts {
   readonly core: NodeCore;
   readonly #node: DirectRoutesPort;
   /** By the path of the group. */
@@ -41,10 +43,14 @@ export class DirectRoutes implements RoutePort {
     return this.#routes.get(path);
   }
 
+  submit(call: RoutableCall, path: string): boolean {
+    return this.#routes.get(path)?.submit(call) === true;
+  }
+
   /** Call it when an answer has offered a direct route to `path`. Returns null if this node takes none. */
   needRoute(path: string): Route | null {
     const { core } = this;
-    if (!core.takesDirectRoutes) return null;
+    if (!takesDirectRoutes(core)) return null;
     const parent = isAmongClients(path) ? rootOf(path) : parentPath(path);
     // These calls pass no other node anyway.
     if (core.isOver || path === core.path || parent === core.path) return null;

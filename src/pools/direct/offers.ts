@@ -1,6 +1,9 @@
 /** Lets this package's services offer their operations over direct routes, on any node or client. */
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { POOL_DEFAULTS } from "../../tree/node/options/defaults.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { POOL_DEFAULTS } from "../pool-options.js";
+
+const declining = new WeakSet<NodeCore>();
 
 /**
  * Offers direct routes to these operations of `endpoint`, which becomes a direct group of one and issues its own tickets.
@@ -26,5 +29,9 @@ export function offerDirectly(
 /** Keeps all calls of `endpoint` on the tree, so that it needs no permissions for direct routes. */
 export function declineDirectRoutes(endpoint: object): void {
   const core = coreOf(endpoint);
-  if (core !== undefined) core.takesDirectRoutes = false;
+  if (core !== undefined) declining.add(core);
+}
+
+export function takesDirectRoutes(core: NodeCore): boolean {
+  return !declining.has(core);
 }

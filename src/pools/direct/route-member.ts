@@ -24,11 +24,6 @@ export interface RouteMemberPort {
 /** After this time a caller closes an unused session, and forgets an unused operation. */
 export const IDLE_MS = 300_000;
 
-/** The loss of a member with calls in hand. One that returns was only cut off. */
-export interface MemberLoss {
-  hasReturned: boolean;
-}
-
 export class RouteMember implements Choosable, Sparable, CallerSessionPort {
   load = 0;
   readonly health = new MemberHealth();

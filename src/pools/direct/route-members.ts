@@ -7,14 +7,16 @@
  */
 import { compareEpochs } from "../../../machines/node/epoch.js";
 import { leastLoaded, ownerOf } from "../../../machines/pools/choice.js";
-import { isOverloaded, isToSpare, type SpareOptions } from "../../../machines/pools/sparing.js";
+import { isOverloaded, isToSpare } from "../../../machines/pools/sparing.js";
 import { rememberLatest } from "../../base/remember-latest.js";
 import type { Outcome } from "../../tree/calls/call.js";
 import type { ListedMember, MemberList } from "../../tree/protocol/direct.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { isMembersFault, isTimeout } from "../member.js";
 import type { CallerSessions } from "./caller-sessions.js";
-import { type MemberLoss, RouteMember, type RouteMemberPort } from "./route-member.js";
+import { RouteMember, type RouteMemberPort } from "./route-member.js";
+import type { MemberLoss } from "../../tree/node/caller/shortcuts.js";
+import type { SpareOptions } from "../../../machines/node/spare-options.js";
 
 const LOSSES_MAX = 1_000;
 

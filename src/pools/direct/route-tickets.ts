@@ -23,13 +23,7 @@ import type { NodeCore } from "../../tree/node/core/core.js";
 import type { FallbackReason } from "../../tree/node/options/activity.js";
 import type { Destination } from "../../tree/node/routing/way.js";
 import { IDLE_MS, type RouteMember } from "./route-member.js";
-
-/** The descendant in whose name a call is made. */
-export interface Sharer {
-  readonly path: string;
-  /** Null if it never calls by itself. */
-  readonly caller: { askForTicket(group: string, operation: string): void } | null;
-}
+import type { Sharer } from "../../tree/node/caller/shortcuts.js";
 
 export interface RouteTicketsPort {
   readonly core: NodeCore;

@@ -16,11 +16,12 @@ import type { NodeCore } from "../../tree/node/core/core.js";
 import type { FallbackReason } from "../../tree/node/options/activity.js";
 import type { Destination } from "../../tree/node/routing/way.js";
 import { CallerSessions, type CallerSessionsPort } from "./caller-sessions.js";
-import { DirectCall, type DirectCallPort, type RoutableCall } from "./direct-call.js";
+import { DirectCall, type DirectCallPort } from "./direct-call.js";
 import { logBlockedRoute, logFallback } from "./fallback-log.js";
 import { IDLE_MS, type RouteMember } from "./route-member.js";
 import { RouteMembers } from "./route-members.js";
-import { RouteTickets, type RouteTicketsPort, type Sharer } from "./route-tickets.js";
+import { RouteTickets, type RouteTicketsPort } from "./route-tickets.js";
+import type { RoutableCall, Sharer } from "../../tree/node/caller/shortcuts.js";
 
 export interface RoutePort extends CallerSessionsPort {
   forget(group: string): void;

@@ -6,14 +6,13 @@
 import { withBuffers } from "../../../machines/state/buffer-marks.js";
 import { exceedsBytes } from "../../../machines/state/value-size.js";
 import { UnsupportedPayloadError } from "../../base/errors.js";
-import { propertyOf, textOf } from "../../base/mishaps.js";
+import { isError, propertyOf, textOf } from "../../base/mishaps.js";
 import { isBytes, isPlainPrototype } from "../../base/realms.js";
 import { redactSecrets } from "../../base/secrets.js";
 import { HandlerError } from "../../tree/node/options/handler-error.js";
 import { keptFieldsOf } from "../../statechart/kept-error-fields.js";
 import { PayloadEncoder } from "../../tree/protocol/payloads/payload-encoder.js";
 import { decodePayload, encodeKept, UNDEFINED_PAYLOAD } from "../../tree/protocol/payloads/payload.js";
-import { isError } from "../../statechart/stored-error.js";
 import { repairedResult } from "../client/task-values.js";
 import type { EncodedValue } from "./storage.js";
 

@@ -2,7 +2,6 @@
 import type { Subscription } from "../transport/transport.js";
 import type { NodeCore } from "./core/core.js";
 import { isFirstToLogConnection } from "./core/process-lines.js";
-import { witnessRootConnection } from "../../inspection/operating/witness.js";
 import type { NodeParts } from "./node-parts.js";
 
 /** Subscribes the node to its transport's connection changes and to its server's errors. */
@@ -20,14 +19,13 @@ function connectionChanged(node: NodeParts, connected: boolean): void {
   const { core } = node;
   core.disconnectedAtMs = connected ? null : (core.disconnectedAtMs ?? core.now());
   if (!connected) core.probeTransport();
-  else if (core.parentPath === null) core.reconnectedAtMs = core.now();
+  else node.pulse.noteResumed();
   tell(node, connected);
   // A node with only local sessions has missed nothing, and would take minutes to lower its score again.
   if (node.uplink?.isLocal !== true || !node.children.areLocal) core.troubled();
   node.lease.connectionChanged();
   node.pulse.forgive(core.now());
-  node.clients?.connectionChanged(connected);
-  node.direct?.connectionChanged(connected);
+  for (const feature of node.features) feature.connectionChanged?.(node, { connected });
   if (connected && node.phase === "running") catchUp(node);
 }
 
@@ -37,8 +35,6 @@ function tell(node: NodeParts, connected: boolean): void {
   const isClosed = owner === null;
   if (connected) logReconnection(node.core);
   else if (!isClosed) logDisconnection(node.core);
-  if (node.uplink === null) witnessRootConnection(node, { connected });
-  node.incidents?.tellSoon();
   emitter.emit("transport.changed", { connected });
 }
 

@@ -68,7 +68,7 @@ export interface NodeStatus {
 
 export function childView(link: ChildLink, nowMs: number): ChildView {
   const { id, path, state, critical, listed, report, reportAtMs } = link;
-  const ageMs = link.localCore?.isCalm === true ? 0 : nowMs - reportAtMs;
+  const ageMs = link.localCore?.owner?.pulse.isCalm === true ? 0 : nowMs - reportAtMs;
   return {
     id,
     path,

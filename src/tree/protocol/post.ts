@@ -1,10 +1,10 @@
 /** A _post_ is some events of one machine for one other, on their way. `node/events/route.ts` moves it. */
-import type { HindranceKind } from "../../../machines/events/waiting.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import { ALIAS, DROPPED, MISSED, REPLIES } from "./machine-events.js";
 import type { EventMessage, Message, Meta, UnknownMessage } from "./messages.js";
 import { parentPath, rootOf } from "./path.js";
 import { decodeOrNull, encodePayload, UNDEFINED_PAYLOAD } from "./payloads/payload.js";
+import type { HindranceKind } from "../../../machines/node/hindrance.js";
 
 export const POST_EVENTS_MAX = 256;
 /** What a post takes in the heap beside its events, with its place in a lane. */

@@ -15,7 +15,7 @@ import type { Workflows } from "../api.js";
 import type { ChangeOptions, RerunOptions } from "../change-options.js";
 import type { RunOptions } from "../orchestration/options.js";
 import type { DeclaredWorkflow, WorkflowTypes } from "./builder-types.js";
-import { CheckedValue } from "./checked-signal.js";
+import { CheckedValue } from "../definition/checked-signal.js";
 import type { TypedRuns } from "./run-types.js";
 import { validateArgument } from "./validation.js";
 

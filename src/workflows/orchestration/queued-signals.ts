@@ -14,7 +14,7 @@ import { codeOf, textOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { countLoss } from "../../events/counted-losses.js";
 import type { Endpoint } from "../../node-api/node.js";
-import { pendingCheck, type SignalValue } from "../declarations/checked-signal.js";
+import { pendingCheck, type SignalValue } from "../definition/checked-signal.js";
 import { wallMs } from "../execution/waiting.js";
 import {
   type QueuedSignal,

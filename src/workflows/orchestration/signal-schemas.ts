@@ -12,7 +12,7 @@
  */
 import { createHash } from "node:crypto";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import type { WorkflowName } from "../../../machines/workflows/definition.js";
+import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import { decodeRecord, encodeRecord } from "../../../machines/workflows/typed-values.js";
 import { withDeadline } from "../../base/async/deadline.js";
 import { onAbort } from "../../base/shared-listeners.js";
@@ -22,10 +22,16 @@ import { codeOf, textOf } from "../../base/mishaps.js";
 import type { Endpoint } from "../../node-api/node.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
-import type { DeclaredWorkflow } from "../declarations/builder-types.js";
 import { boundedJson } from "../definition/json.js";
 import { wallMs } from "../execution/waiting.js";
 import type { Peer, QueuedSignal, StateManager, StoredSignal } from "../state/state-manager.js";
+
+/** What this file needs of a declared workflow. */
+export interface Declaration {
+  readonly definition: WorkflowDefinition & { readonly name: string };
+  readonly signals: ReadonlyMap<string, StandardSchemaV1>;
+  readonly children?: readonly Declaration[];
+}
 
 export interface SchemasPort {
   readonly node: Endpoint;
@@ -59,8 +65,8 @@ const RETRY_MS = 300_000;
 export class SignalSchemas {
   readonly #port: SchemasPort;
   /** By workflow name, and then by version. The key `undefined` has the latest declaration. */
-  readonly #declared = new Map<string, Map<number | undefined, DeclaredWorkflow["signals"]>>();
-  readonly #seen = new WeakSet<DeclaredWorkflow>();
+  readonly #declared = new Map<string, Map<number | undefined, Declaration["signals"]>>();
+  readonly #seen = new WeakSet<Declaration>();
   readonly #unstoredMarks = new Set<string>();
   /** When the schema first threw, by the key of the queued signal. */
   readonly #throwingSinceMs = new Map<StoredSignal["key"], number>();
@@ -75,7 +81,7 @@ export class SignalSchemas {
   }
 
   /** Learns the schemas of a workflow and of its child workflows. */
-  add(workflow: DeclaredWorkflow): void {
+  add(workflow: Declaration): void {
     if (this.#seen.has(workflow)) return;
     this.#seen.add(workflow);
     const { definition, signals, children = [] } = workflow;
@@ -87,7 +93,7 @@ export class SignalSchemas {
   }
 
   /** Applies the workflow's schemas to the runs of this version. */
-  setVersion({ definition: { name }, signals }: DeclaredWorkflow, version: number | undefined): void {
+  setVersion({ definition: { name }, signals }: Declaration, version: number | undefined): void {
     this.#declared.set(name, (this.#declared.get(name) ?? new Map()).set(version, signals));
   }
 

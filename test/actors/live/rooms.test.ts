@@ -10,7 +10,12 @@ import { Cluster, type ClusterOptions, range } from "../cluster/kit.js";
 import { quiet } from "./kit.js";
 import { enter, idsIn, member, memberMachine, say } from "./rooms-kit.js";
 import { runtimeOf } from "../../../src/node-api/runtime-of.js";
-import type { LiveMemory, ReplicaContext } from "../../../src/tree/node/core/replica-context.js";
+import {
+  type LiveMemory,
+  type ReplicaContext,
+  replicaContextOf,
+  setReplica,
+} from "../../../src/node-api/replica-context.js";
 import type { NodeCore } from "../../../src/tree/node/core/core.js";
 
 /** Ada is in the lobby on `a`, and Bob on `b`. `c` has not used rooms. */
@@ -26,7 +31,7 @@ async function startLobby(options: ClusterOptions = {}) {
 }
 
 function limitLiveMemory(core: NodeCore, liveMemory: LiveMemory): void {
-  core.replica = { ...(core.replica as ReplicaContext), liveMemory };
+  setReplica(core, { ...(replicaContextOf(core) as ReplicaContext), liveMemory });
 }
 
 function loggerInto(events: unknown[]) {

@@ -129,7 +129,7 @@ it("a child needs no route of its own, also for a kind with the longest name", a
     );
     await world.run(1_000);
   }
-  expect(runtimeOf(nodes[0] as Node).direct).toBeNull();
+  expect(runtimeOf(nodes[0] as Node).shortcuts).toBeNull();
 });
 
 it("names each child as the caller, through the tree and on the direct route", async () => {

@@ -13,6 +13,7 @@ import { encodePayload } from "../../../src/tree/protocol/payloads/payload.js";
 import { Post } from "../../../src/tree/protocol/post.js";
 import { runtimeOf } from "../../../src/node-api/runtime-of.js";
 import { CREATE, note, sender, tree } from "./kit.js";
+import { postKeeper } from "../../../src/events/event-node.js";
 
 type Tree = Awaited<ReturnType<typeof tree>>;
 type Shown = { event: string; from?: string; source?: string; isFromMachine?: boolean };
@@ -176,7 +177,7 @@ it("a claim that cannot be true leaves its event without a sender", async () => 
   for (const senders of [...lists, Uint8Array.of(0x91)]) {
     const input = encodePayload([NOTE], "events");
     const message = { path: "shop.host", from: "shop.site", count: 1, input, senders, waitMs: 1_000, restarts: 0 };
-    runtime.needEvents().send(Post.of({ ...message, meta: null, isForPool: false } as never, runtime.core.now()));
+    postKeeper.need(runtime).send(Post.of({ ...message, meta: null, isForPool: false } as never, runtime.core.now()));
   }
   await made.world.run(1_000);
   const read = reader(made);

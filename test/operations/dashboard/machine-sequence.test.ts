@@ -9,6 +9,7 @@ import type { NodeCore } from "../../../src/tree/node/core/core.js";
 import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
 import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
+import { expectReplicas } from "../../../src/coordination/replicas/root-succession.js";
 
 const stage = new Stage({ payloads: true });
 const MARKUP = "<img src=x onerror=alert(1)>";
@@ -69,7 +70,7 @@ async function crashOven(): Promise<void> {
 
 beforeAll(async () => {
   // Otherwise the root lists no live actors for a part of its patient `deadMs`.
-  (coreOf(stage.node("shop")) as NodeCore).expectReplicas([]);
+  expectReplicas(coreOf(stage.node("shop")) as NodeCore, []);
   const children = Object.entries({ waiter, kitchen, oven }).map(([id, machine]) => ({ id, machine }));
   const supervision = { childIntensity: 1, cooldownMs: 600_000, backoff: { baseMs: 20 } };
   const bar = await startSupervisor("bar", { children, supervision, revealPayloads: true });

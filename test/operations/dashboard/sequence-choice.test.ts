@@ -10,6 +10,7 @@ import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
+import { expectReplicas } from "../../../src/coordination/replicas/root-succession.js";
 
 const stage = new Stage();
 const DIAGRAM = "Sequence diagram";
@@ -25,7 +26,7 @@ async function startFarm(children: ReturnType<typeof numbered>): Promise<Node> {
   onTestFinished(() => farm.stop());
   await farm.start();
   // Otherwise the root lists no live actors for a part of its patient `deadMs`.
-  (coreOf(farm) as NodeCore).expectReplicas([]);
+  expectReplicas(coreOf(farm) as NodeCore, []);
   await farm.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   return farm;
 }

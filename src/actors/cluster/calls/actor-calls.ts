@@ -30,6 +30,7 @@ import type { Attempt, LocalHost, Router } from "./router.js";
 import { FIRST_HOST_MS, unknownKind } from "./waits.js";
 import { ActorShedder, SKIP_REASON } from "./actor-shedder.js";
 import { addCallCounts } from "./call-counts.js";
+import { replicaContextOf } from "../../../node-api/replica-context.js";
 
 /** The requests in flight to one shard, and the actors that wait for their turn. */
 interface Window {
@@ -81,7 +82,7 @@ export class ActorCalls implements PendingCallPort {
         `${this.#size} calls of ${this.core.path} already wait for this kind (queueMax); try again later`,
       ); // AQ4
     }
-    const whyActorsFull = this.core.replica?.whyActorsFull;
+    const whyActorsFull = replicaContextOf(this.core)?.whyActorsFull;
     const whyFull = whyActorsFull !== undefined && ADDS_DATA.has(call.operation) ? whyActorsFull() : null;
     if (whyFull !== null) throw this.#error(call, "ACTOR_OVERLOADED", whyFull);
     const pending = new PendingCall(this, call, options);

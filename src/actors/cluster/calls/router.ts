@@ -6,7 +6,7 @@
  * AR3. An attempt counts as not started only if the tree or the host says so.
  * AR4. After a timeout, an attempt ends as soon as its shard has another owner, however long it may take otherwise.
  * AR5. So does an attempt at a replica that has died. Either the caller or the root may be the first to know that.
- * AR6. A child with a proxy (`NodeCore.proxy`) gets its listings from the proxy's router, and the proxy makes
+ * AR6. A child with a proxy (`node-api/proxy.ts`) gets its listings from the proxy's router, and the proxy makes
  *      its calls in its name. If the proxy may not share its direct route, the child calls by itself, to get its own.
  *      So it does for a call that the host holds: those of many children would use up the credit of one session.
  */
@@ -27,6 +27,8 @@ import { askDirectory, inBackground, isTransient } from "../directory-client.js"
 import type { HostOperation, ItemResult, Reply } from "../messages.js";
 import { withOfflineAdvice } from "../offline-site.js";
 import { toEnvelope } from "./envelopes.js";
+import { askForTicket, cannotShareRoute } from "../../../pools/direct/feature.js";
+import type { Sharer } from "../../../tree/node/caller/shortcuts.js";
 
 /**
  * The host of this kind on the caller's own node. It is called without the tree, also while the node stops.
@@ -257,8 +259,8 @@ export class Router {
       const command = actorOperation(this.kind, name);
       const via = proxy?.router.runtime;
       // A router on the proxy itself sends for a child that may have ended.
-      if (via !== undefined && via !== this.runtime) this.#callsItself ||= via.caller.cannotShareRoute(path, command); // AR6
-      const sharer = proxy && { path: proxy.caller, caller: via === this.runtime ? null : caller };
+      if (via !== undefined && via !== this.runtime) this.#callsItself ||= cannotShareRoute(via, path, command); // AR6
+      const sharer = proxy && { path: proxy.caller, caller: via === this.runtime ? null : this.#ticketAsker };
       const reply: Promise<Reply<Value>> =
         sharer === null || via === undefined || this.#callsItself || (holdMs > 0 && via !== this.runtime)
           ? inBackground(core, () => caller.call(path, command, sent, options))
@@ -268,6 +270,10 @@ export class Router {
     } catch (error) {
       return Promise.reject(toError(error));
     }
+  }
+
+  get #ticketAsker(): NonNullable<Sharer["caller"]> {
+    return { askForTicket: (group, operation) => askForTicket(this.runtime, group, operation) };
   }
 
   get #slowestMs(): number {

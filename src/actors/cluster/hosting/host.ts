@@ -21,6 +21,7 @@ import { messagePort } from "./message-port.js";
 import { postTo } from "../posts/post.js";
 import { proveWritable } from "../storage/presence.js";
 import type { Router } from "../calls/router.js";
+import { replicaContextOf } from "../../../node-api/replica-context.js";
 
 /** The limits apply to each shard. `timeoutMs` and `signal` bound the wait for the state and for the root. */
 export interface ActorHostOptions extends ShardLimits, WaitOptions {
@@ -82,7 +83,7 @@ export class Hosts {
     const refreshAll = (): void => this.#byKind.forEach((host) => host?.keeper.refresh());
     this.#port = port;
     node.serve(directoryEvents, { changed });
-    const life = runtime.core.replica?.life;
+    const life = replicaContextOf(runtime.core)?.life;
     life?.onPhase(refreshAll);
     life?.invocations.onOpen(() => {
       if (life.phase === "starting") refreshAll();

@@ -31,6 +31,8 @@ import { WaitingActors } from "./waiting-actors.js";
 import { MigrationSweep } from "./migration-sweep.js";
 import { RetentionSweep } from "./retention-sweep.js";
 import { ShardSweeps } from "./shard-sweeps.js";
+import { incidentLog } from "../../../inspection/operating/incidents.js";
+import { replicaContextOf } from "../../../node-api/replica-context.js";
 
 export interface KindHostOptions {
   readonly node: Endpoint;
@@ -80,7 +82,7 @@ export class KindHost {
     this.#options = options;
     this.#invocations = {
       ...invocationHost(kind, router.clock, router.runtime.core),
-      gate: router.runtime.core.replica?.life.invocations,
+      gate: replicaContextOf(router.runtime.core)?.life.invocations,
       // A host that is still listed has lost the shard without dying.
       hasSurvived: (boot) =>
         hasDeparted(store, boot) || this.keeper.membership.others.some((host) => host.boot === boot),
@@ -240,7 +242,7 @@ export class KindHost {
 
   #incident(text: string): void {
     const { router, observer } = this.#options;
-    router.runtime.needIncidents().note("failure", router.runtime.core.path, text);
+    incidentLog.need(router.runtime).note("failure", router.runtime.core.path, text);
     observer.incident?.(text);
   }
 

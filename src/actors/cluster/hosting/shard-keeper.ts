@@ -29,7 +29,7 @@ import { compareVersions } from "../../../../machines/actors/versions.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import { onAbort } from "../../../base/shared-listeners.js";
 import { coalesced } from "../../../base/time/turns.js";
-import type { ReplicaLife } from "../../../tree/node/core/replica-life.js";
+import type { ReplicaLife } from "../../../node-api/replica-life.js";
 import type { ShardEnd } from "../../shard/ports.js";
 import type { Shard } from "../../shard/shard.js";
 import type { KindStore, ShardStore } from "../../state/state.js";
@@ -38,6 +38,7 @@ import { Membership, type MembershipPort } from "./membership.js";
 import { ReleasedClaims } from "./released-claims.js";
 import { ShardSlot } from "./shard-slot.js";
 import { StorageMonitor } from "../storage/storage-monitor.js";
+import { replicaContextOf } from "../../../node-api/replica-context.js";
 
 export interface ShardKeeperPort extends Pick<MembershipPort, "runtime" | "leaseMs" | "answered" | "failed"> {
   readonly store: KindStore;
@@ -92,7 +93,7 @@ export class ShardKeeper {
 
   constructor(port: ShardKeeperPort) {
     this.#port = port;
-    this.#life = port.runtime.core.replica?.life;
+    this.#life = replicaContextOf(port.runtime.core)?.life;
     this.#wantsShards = this.#phase === "serving";
     this.#reviewSoon = coalesced(port.runtime.core.options.clock, () => this.#review());
     this.membership = new Membership({

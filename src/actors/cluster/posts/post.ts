@@ -6,7 +6,7 @@ import type { Meta } from "../../../tree/protocol/messages.js";
 import type { ActorState } from "../../state/state.js";
 import { checkPost, encodePost, type PostCall } from "./post-encoding.js";
 import type { Router } from "../calls/router.js";
-import type { PostTarget } from "../../../tree/node/core/replica-context.js";
+import { type PostTarget, replicaContextOf } from "../../../node-api/replica-context.js";
 
 export interface ActorPostOptions {
   /**
@@ -36,7 +36,7 @@ export async function post(
   const { kind, clock } = router;
   const { core } = router.runtime;
   const checked = checkPost(kind, call, options);
-  const state = given ?? states.get(core)?.get(kind) ?? core.replica?.actorState;
+  const state = given ?? states.get(core)?.get(kind) ?? replicaContextOf(core)?.actorState;
   const write = async (meta: Meta | null): Promise<void> => {
     if (state?.post === undefined) throw withoutPostgres(state, call);
     const details = { ...checked, nowMs: clock.wallNow(), meta: meta ?? undefined };

@@ -5,7 +5,7 @@ import { compareIds } from "../../state/names.js";
 import type { RoomMember } from "../api.js";
 import { keyOf, type RoomSize } from "../messages.js";
 import { type Membership, membershipBytes } from "./feed-items.js";
-import type { LiveMemory } from "../../../tree/node/core/replica-context.js";
+import type { LiveMemory } from "../../../node-api/replica-context.js";
 
 interface Entry {
   /** The boot id of the member's replica. */

@@ -1,12 +1,12 @@
 /** What the invocations of one kind share on a host, across its shards. */
 import type { Marker } from "../../../../machines/actors/interruptions.js";
 import type { Clock } from "../../../base/time/clock.js";
-import type { WorkGate } from "../../../tree/node/core/replica-life.js";
+import type { WorkGate } from "../../../node-api/replica-life.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
 import { Isolation } from "./isolation.js";
 import { PromiseSlots } from "./promise-slots.js";
 import { TrustedInvocations } from "./trusted-invocations.js";
-import type { ReplicaContext } from "../../../tree/node/core/replica-context.js";
+import type { ReplicaContext } from "../../../node-api/replica-context.js";
 
 /** The node of a host. */
 export interface HostLife {

@@ -13,12 +13,7 @@ import { onAbort } from "../../../base/shared-listeners.js";
 import { tellCallFailure } from "../core/services.js";
 import type { NodeCore } from "../core/core.js";
 import type { OwnCalls } from "../core/own-calls.js";
-import type { DirectCall, RoutableCall } from "../../../pools/direct/direct-call.js";
-import type { DirectRoutes } from "../../../pools/direct/direct-routes.js";
-import type { MemberLoss } from "../../../pools/direct/route-member.js";
-import type { Sharer } from "../../../pools/direct/route-tickets.js";
 import type { Measured } from "../options/instruments.js";
-import { KEY_HEADER } from "../options/pool-options.js";
 import { beginCall, endCall, withHeaders } from "./measured-calls.js";
 import { isLoop, type PreparedCall, type Uncompleted } from "./prepared-call.js";
 import type { Destination, Way } from "../routing/way.js";
@@ -26,13 +21,14 @@ import type { Retries } from "./retries.js";
 import type { Waiting } from "./retry-line.js";
 import { noteOverload } from "../core/overload.js";
 import { isLibraryCall } from "../../protocol/direct.js";
+import type { MemberLoss, RoutableCall, Sharer, Shortcuts } from "./shortcuts.js";
+import { KEY_HEADER } from "./call-key.js";
 
 export interface DispatchPort {
   readonly core: NodeCore;
   readonly retries: Retries;
-  /** Null while the node knows no direct group. */
-  readonly direct: DirectRoutes | null;
-  needDirect(): DirectRoutes;
+  readonly shortcuts: Shortcuts | null;
+  shortcutOffered(path: string, call: RoutableCall, answer: Outcome): void;
 }
 
 /** Gets what a dispatched call came to: one of the two, once. */
@@ -96,7 +92,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   heir: OutgoingCall | null | undefined = undefined;
   #delayMs = 0;
   route: RoutableCall["route"] = null;
-  directCall: DirectCall | null = null;
+  directCall: RoutableCall["directCall"] = null;
   #mayGoDirect = false;
   sharer: Sharer | null = null;
 
@@ -189,8 +185,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   settle(outcome: Outcome): void {
     if (this.#isDone) return;
     this.#isUnderWay = false;
-    if (outcome.direct === true && this.#mayGoDirect)
-      this.#port.needDirect().needRoute(this.#address)?.offered(this, outcome);
+    if (outcome.direct === true && this.#mayGoDirect) this.#port.shortcutOffered(this.#address, this, outcome);
     if (outcome.status === "unknown") this.#mayHaveBegun = true;
     this.#discountReturned();
     this.#crashes += crashesIn(outcome);
@@ -218,8 +213,8 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
 
   #submit(): void {
     this.#isStarted = true;
-    const route = this.#mayGoDirect ? this.#port.direct?.routeTo(this.#address) : undefined;
-    if (route?.submit(this) !== true) this.#way.submit(this, this.path);
+    const isTaken = this.#mayGoDirect && this.#port.shortcuts?.submit(this, this.#address) === true;
+    if (!isTaken) this.#way.submit(this, this.path);
   }
 
   /** Where the target is, from the root. */

@@ -1,11 +1,11 @@
 /** Calls as `telemetry` hears of them. */
 import type { Outcome } from "../../calls/call.js";
-import type { RoutableCall } from "../../../pools/direct/direct-call.js";
 import type { NodeCore } from "../core/core.js";
 import type { ActivityEnd } from "../options/activity.js";
 import type { CommandOutcome, FanOut } from "../options/calls.js";
 import { COMPLETED, type Measured } from "../options/instruments.js";
 import { fits, type PreparedCall } from "./prepared-call.js";
+import type { RoutableCall } from "./shortcuts.js";
 
 export function beginCall(
   { options, path }: NodeCore,

@@ -13,7 +13,7 @@ import type { CommandOptions, CommandOutcome, FanOut, FanOutOptions, RequestOpti
 import type { ContextCalls } from "../options/commands.js";
 import { commandOf } from "../options/contract.js";
 import type { Caller } from "./caller.js";
-import { withoutKey } from "../options/pool-options.js";
+import { withoutKey } from "./call-key.js";
 
 type Called = string | { readonly command: string };
 

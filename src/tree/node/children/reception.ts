@@ -53,7 +53,7 @@ export class Reception {
     if (decoded.kind === "malformed") return this.#host.core.drop(id, decoded.reason);
     const { frame } = decoded;
     if (this.#isOwnSign(frame)) return;
-    if (frame.session === "" && frame.messages.some(isRecorded)) this.#host.core.recordStart();
+    if (frame.session === "" && frame.messages.some(isRecorded)) this.#host.core.owner?.neighbourRecords();
     this.#host.core.tap?.carried(`${this.#host.path}.${id}`, this.#host.core.path, frame.messages);
     if (frame.session === "") return this.#receiveSessionless(id, frame);
     const speaker = link === undefined ? null : this.#speakerIn(link, frame.session);

@@ -21,6 +21,9 @@ export interface AbortedHandler extends AwaitedHandler {
   readonly release: () => void;
 }
 
+/** For each aborted handler that still runs, what the node's end calls. */
+const endListeners = new WeakMap<NodeCore, Set<() => void>>();
+
 /** Call the returned function when the handler ends. */
 export function followAborted(node: EndingNode | undefined, handler: AbortedHandler): () => void {
   const core = node && coreOf(node);
@@ -59,11 +62,12 @@ export function afterGrace({ options: { clock } }: NodeCore, graceMs: number, ab
 }
 
 function listenersOf(node: EndingNode, core: NodeCore): Set<() => void> {
-  if (core.abortedHandlers !== null) return core.abortedHandlers;
+  const known = endListeners.get(core);
+  if (known !== undefined) return known;
   const listeners = new Set<() => void>();
-  core.abortedHandlers = listeners;
+  endListeners.set(core, listeners);
   void node.ended.then(() => {
-    core.abortedHandlers = null;
+    endListeners.delete(core);
     return listeners.forEach((listener) => listener());
   });
   return listeners;

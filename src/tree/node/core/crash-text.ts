@@ -1,8 +1,7 @@
 /** Describes what has crashed a machine. Clients of web services often reject with a record, whose values no message may hold. */
 import { KEPT_TEXT } from "../../../base/logging/kept-text.js";
-import { isThrownData, printedDataOf, propertyOf, shortened, textOf } from "../../../base/mishaps.js";
+import { isError, isThrownData, printedDataOf, propertyOf, shortened, textOf } from "../../../base/mishaps.js";
 import { isSecretName, redactedStart } from "../../../base/secrets.js";
-import { isError } from "../../../statechart/stored-error.js";
 
 const FIELDS_MAX = 20;
 const FIELD_LENGTH_MAX = 200;

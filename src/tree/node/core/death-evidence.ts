@@ -15,7 +15,7 @@
 import { sleep } from "../../../base/async/sleep.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Transport } from "../../transport/transport.js";
-import type { FormerRoot, NodeCore } from "./core.js";
+import type { NodeCore } from "./core.js";
 
 /** What the storage knows about a replica that may have died. */
 export interface Suspect {
@@ -51,12 +51,6 @@ const byTransport = new WeakMap<Transport, DeathEvidence>();
 /** Undefined unless the node belongs to a replica whose storage can name suspects. */
 export function deathEvidenceOf(core: NodeCore): DeathEvidence | undefined {
   return byTransport.get(core.options.transport);
-}
-
-/** Returns the replica that this root has replaced within the last `leaseMs`, if any (EV2). */
-export function formerRootOf(root: NodeCore, leaseMs: number): FormerRoot | undefined {
-  const former = root.formerRoot;
-  return former !== null && root.now() - former.replacedAtMs < leaseMs ? former : undefined;
 }
 
 export class DeathEvidence {

@@ -57,10 +57,13 @@ export function describeOverload({ target, name }: Overload): string {
   return `${target} is overloaded: calls of ${name} fail because its queue is too long`;
 }
 
+const rejectionLimits = new WeakMap<NodeCore, RateLimit>();
+
 /** Keeps a flood of rejections out of the log: returns false for each key once a minute. */
 export function isRepeatedRejection(core: NodeCore, key: string): boolean {
-  core.rejectionLogLimit ??= new RateLimit(core.options.clock, INTERVAL_MS);
-  return !core.rejectionLogLimit.allows(key);
+  const limit = rejectionLimits.get(core) ?? new RateLimit(core.options.clock, INTERVAL_MS);
+  rejectionLimits.set(core, limit);
+  return !limit.allows(key);
 }
 
 function recentLosses(core: NodeCore): Losses | undefined {

@@ -17,9 +17,16 @@ const connections = new WeakMap<object, ByDestination<boolean>>();
 /** By clock: the time of the last line, and the node that has logged it. */
 const stalls = new WeakMap<object, ByDestination<{ readonly atMs: number; readonly boot: string }>>();
 
+const loggingEveryChange = new WeakSet<NodeCore>();
+
+/** For a node whose line must stay, because its logger lowers those of the other nodes. */
+export function logEveryConnectionChange(core: NodeCore): void {
+  loggingEveryChange.add(core);
+}
+
 export function isFirstToLogConnection(core: NodeCore, { connected }: { readonly connected: boolean }): boolean {
   const { logger, transport } = core.options;
-  if (logger === null || core.replica !== null) return true;
+  if (logger === null || loggingEveryChange.has(core)) return true;
   const logged = entryOf(connections, transport);
   const destination = destinationOf(logger);
   if (logged.get(destination) === connected) return false;

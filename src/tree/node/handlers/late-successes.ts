@@ -6,6 +6,7 @@ import type { TimedCall } from "../../calls/load-shedder.js";
 import type { NodeCore } from "../core/core.js";
 import { noteOverload } from "../core/overload.js";
 import { SlotLimit, type Success } from "./slot-limit.js";
+import { addLimit } from "../core/handler-limits.js";
 
 export const SPREAD = "spread the calls over more processes, or call less often";
 export const LONGER_TIMEOUT = "give them a longer timeoutMs";
@@ -32,7 +33,7 @@ export class LateSuccesses {
 
   constructor(core: NodeCore) {
     this.#core = core;
-    core.addLimit(this);
+    addLimit(core, this);
   }
 
   get slots(): number {

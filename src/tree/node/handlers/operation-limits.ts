@@ -8,6 +8,7 @@ import type { NodeCore } from "../core/core.js";
 import { LastingQueue } from "./lasting-queue.js";
 import { LONGER_TIMEOUT, SET_CONCURRENCY, SPREAD } from "./late-successes.js";
 import { OperationLimit, type Run } from "./operation-limit.js";
+import { addLimit } from "../core/handler-limits.js";
 
 export interface OperationLimitsPort {
   /** Counts the waiting calls of an operation to which a limit would apply. */
@@ -28,7 +29,7 @@ export class OperationLimits {
   constructor(core: NodeCore, port: OperationLimitsPort) {
     this.#core = core;
     this.#port = port;
-    core.addLimit(this);
+    addLimit(core, this);
   }
 
   get isAnyInForce(): boolean {

@@ -49,18 +49,6 @@ export const SUPERVISION_DEFAULTS = {
 
 export const RETRY_DEFAULTS = { attemptsMax: 10, baseMs: 100, maxMs: 5_000 } as const;
 
-export const POOL_DEFAULTS = {
-  membersMin: 1,
-  membersMax: 1_000,
-  whenEmpty: "wait",
-  serving: "all",
-  callsPerMemberMax: Infinity,
-  spare: { afterFailures: 5, forMs: 10_000 },
-  direct: false,
-  ticketMs: 60_000,
-  confine: null,
-} as const;
-
 /** What the option `detection` stands for. */
 export const DETECTION_PRESETS = {
   patient: { heartbeat: NODE_DEFAULTS.heartbeat, failureDetector: NODE_DEFAULTS.failureDetector },

@@ -34,7 +34,7 @@ export interface SingletonElections {
 
 export interface SingletonsPort {
   readonly core: NodeCore;
-  needIncidents(): { note(kind: "restart", path: string, text: string): void };
+  singletonTakenOver(id: string, formerReplica: string): void;
 }
 
 interface Seat {
@@ -148,10 +148,7 @@ export class Singletons {
         answer(seat);
       },
       won: (token, lostLeader) => {
-        if (lostLeader !== undefined) {
-          const text = `restarts on this replica: ${lostLeader}, which ran the singleton, has lost its lease`;
-          this.#port.needIncidents().note("restart", `${path}.${id}`, text);
-        }
+        if (lostLeader !== undefined) this.#port.singletonTakenOver(id, lostLeader);
         log.info({ event: "singleton.elected", path, id, token }, `the singleton ${id} runs on this replica`);
         seat.token = token;
         this.reconcile();

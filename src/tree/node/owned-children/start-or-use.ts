@@ -110,7 +110,7 @@ async function assertNotCrashed({ port, operations, deadline }: StartOrUse, link
 
 /** A crash is reported only later, unless it was in the first step. A child in this thread can be asked. */
 function hasCrashed(link: ChildLink): boolean {
-  if (link.localCore?.hasCrashed === true) return true;
+  if (link.localCore?.machine?.hasCrashed === true) return true;
   return link.hasReported && ((link.report?.reasons ?? 0) & REASON_FIRST_STEP) !== 0;
 }
 

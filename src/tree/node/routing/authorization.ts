@@ -6,6 +6,8 @@ import type { NodeCore } from "../core/core.js";
 import { DeniedCallers } from "../core/denied-callers.js";
 import type { PassingCall } from "../options/options.js";
 
+const deniedCallers = new WeakMap<NodeCore, DeniedCallers>();
+
 /** Null when it may pass; a rule that throws lets nobody pass. */
 export function refusalBy(core: NodeCore, call: PassingCall): Outcome | null {
   const { authorize } = core.options;
@@ -28,8 +30,9 @@ export function refusalBy(core: NodeCore, call: PassingCall): Outcome | null {
 
 /** An operator need not rely on the caller to report a denial. The level is info, because it shows a rule at work. */
 export function logDenial(core: NodeCore, { caller, path: target, name }: PassingCall, message: string): void {
-  core.deniedCallers ??= new DeniedCallers();
-  if (!core.deniedCallers.admit(caller, core.now())) return;
+  const denied = deniedCallers.get(core) ?? new DeniedCallers();
+  deniedCallers.set(core, denied);
+  if (!denied.admit(caller, core.now())) return;
   const fields = { event: "call.forbidden", path: core.path, caller, target, name } as const;
   core.log.info(fields, `${message} (operation ${JSON.stringify(name)})`);
 }

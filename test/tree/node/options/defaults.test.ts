@@ -4,10 +4,10 @@ import { describe, expect, it } from "vitest";
 import {
   CHILD_DEFAULTS,
   NODE_DEFAULTS,
-  POOL_DEFAULTS,
   RETRY_DEFAULTS,
   SUPERVISION_DEFAULTS,
 } from "../../../../src/tree/node/options/defaults.js";
+import { POOL_DEFAULTS } from "../../../../src/pools/pool-options.js";
 
 /** What the docstring of an option says behind `@default`, without the separators of numbers. */
 function documented(file: string, holder: string, option: string): string {

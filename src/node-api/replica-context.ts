@@ -1,9 +1,11 @@
 /**
- * What the layers below an application get from the replica that a node is. The replica sets it as `core.replica` before
+ * What the layers below an application get from the replica that a node is. The replica calls `setReplica` before
  * its member starts. No field is optional, so the compiler finds one that the replica does not supply.
  */
-import type { SqlSession } from "../../../base/postgres/session.js";
+import type { SqlSession } from "../base/postgres/session.js";
 import type { ReplicaLife } from "./replica-life.js";
+import type { NodeCore } from "../tree/node/core/core.js";
+import { logEveryConnectionChange } from "../tree/node/core/process-lines.js";
 
 export interface ReplicaContext {
   readonly life: ReplicaLife;
@@ -47,4 +49,16 @@ interface WorkSettings {
 interface RunRetention {
   readonly endedMs?: number;
   readonly endedMax?: number;
+}
+
+const contexts = new WeakMap<NodeCore, ReplicaContext>();
+
+export function setReplica(core: NodeCore, context: ReplicaContext): void {
+  contexts.set(core, context);
+  logEveryConnectionChange(core);
+}
+
+/** Undefined unless the node is the member of a replica. */
+export function replicaContextOf(core: NodeCore | undefined): ReplicaContext | undefined {
+  return core && contexts.get(core);
 }

@@ -2,7 +2,7 @@
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import type { Run } from "../../../machines/workflows/run.js";
-import { boundedJson } from "../definition/json.js";
+import { boundedJson } from "./json.js";
 
 export class CheckedValue {
   /** The workflow whose schema it has passed. */

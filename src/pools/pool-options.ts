@@ -1,21 +1,9 @@
 /** What users declare of a pool, and how a call names its key. */
-import type { SpareOptions } from "../../../../machines/pools/sparing.js";
-import { InvalidOptionError } from "../../../base/errors.js";
-import {
-  atLeast,
-  boundedText,
-  callable,
-  delay,
-  flag,
-  known,
-  oneOf,
-  positiveInteger,
-  record,
-} from "../../../base/option-checks.js";
-import { namesOf } from "../../../base/option-names.js";
-import type { Meta } from "../../protocol/messages.js";
-import { POOL_DEFAULTS } from "./defaults.js";
-import type { Confine } from "./options.js";
+import { InvalidOptionError } from "../base/errors.js";
+import { atLeast, callable, delay, flag, known, oneOf, positiveInteger, record } from "../base/option-checks.js";
+import { namesOf } from "../base/option-names.js";
+import type { Confine } from "../tree/node/options/options.js";
+import type { SpareOptions } from "../../machines/node/spare-options.js";
 
 export interface PoolOptions {
   /** Ready members that make the pool ready. With fewer it is DEGRADED, and those that are there still serve. @default 1 */
@@ -55,6 +43,18 @@ export interface PoolOptions {
    */
   readonly confine?: Confine;
 }
+
+export const POOL_DEFAULTS = {
+  membersMin: 1,
+  membersMax: 1_000,
+  whenEmpty: "wait",
+  serving: "all",
+  callsPerMemberMax: Infinity,
+  spare: { afterFailures: 5, forMs: 10_000 },
+  direct: false,
+  ticketMs: 60_000,
+  confine: null,
+} as const;
 
 export interface ResolvedPoolOptions extends Required<Omit<PoolOptions, "spare" | "confine">> {
   readonly spare: SpareOptions | null;
@@ -106,21 +106,4 @@ function resolveSpare(spare: Partial<SpareOptions>): SpareOptions {
   known("spare", record("spare", spare), namesOf(POOL_DEFAULTS.spare));
   const { afterFailures = POOL_DEFAULTS.spare.afterFailures, forMs = POOL_DEFAULTS.spare.forMs } = spare;
   return { afterFailures: positiveInteger("spare.afterFailures", afterFailures), forMs: delay("spare.forMs", forMs) };
-}
-
-/** A call's `key` travels as this header, which relays of any version pass on. */
-export const KEY_HEADER = "pool-key";
-const KEY_LENGTH_MAX = 256;
-
-/** @throws InvalidOptionError */
-export function withKey(meta: Meta | null, key: string): Meta {
-  boundedText("key", key, KEY_LENGTH_MAX);
-  return { ...record("meta", meta ?? {}), [KEY_HEADER]: key };
-}
-
-/** A key is meant for one pool: the calls that a handler makes do not inherit it. */
-export function withoutKey(meta: Meta | null): Meta | null {
-  if (meta?.[KEY_HEADER] === undefined) return meta;
-  const others = Object.entries(meta).filter(([name]) => name !== KEY_HEADER);
-  return others.length === 0 ? null : Object.fromEntries(others);
 }
