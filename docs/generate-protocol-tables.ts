@@ -1,9 +1,8 @@
 /**
- * Writes the generated parts of `docs/internals/protocol.md`: the table of all kinds, from the layouts, and below each example's
- * value its bytes, annotated. Everything else in that file is written by hand; `test/tree/protocol/examples.test.ts` holds it
- * true.
+ * Writes the table of all kinds into `docs/internals/protocol.md`, and the annotated bytes below each sample frame in
+ * `test/tree/protocol/fixtures/frames.txt`. `test/tree/protocol/examples.test.ts` checks both files.
  *
- * `npx tsx docs/generate-protocol-tables.ts` writes; with `--check` it only compares and exits 1 when the file is stale.
+ * `npx tsx docs/generate-protocol-tables.ts` writes; with `--check` it only compares and exits 1 when a file is stale.
  */
 import { readFileSync } from "node:fs";
 import { Packr } from "msgpackr";
@@ -15,6 +14,8 @@ import { toFrame } from "../test/tree/protocol/examples-document.js";
 import { writeOrCheck } from "./generated-page.js";
 
 const PAGE = "docs/internals/protocol.md";
+const FRAMES = "test/tree/protocol/fixtures/frames.txt";
+const COMMAND = "npx tsx docs/generate-protocol-tables.ts";
 
 const KINDS = Object.keys(LAYOUTS) as Message["kind"][];
 
@@ -25,7 +26,7 @@ type KnownFrame = Frame & { readonly messages: readonly Message[] };
 function kindTable(): string {
   const rows = KINDS.map((kind) => {
     const { type, number, direction, fields } = LAYOUTS[kind];
-    const names = fields.map(([name, , optional]) => (optional ? `${name}?` : name)).join(", ");
+    const names = fields.map(([name, fieldType, optional]) => `${name}:${fieldType}${optional ? "?" : ""}`).join(", ");
     const sequenced = UNSEQUENCED.has(kind) ? "no" : "yes";
     return [`\`${kind}\``, `${type} ${typeName(type)}`, String(number), direction, sequenced, names];
   });
@@ -146,18 +147,24 @@ function linesOf({ bytes, comment }: Part): readonly string[] {
   return lines.map((line, i) => (i === 0 ? `${line.padEnd(COMMENT_COLUMN)}# ${comment}` : line));
 }
 
-// The document
+// The files
 
 const TABLE = /(<!-- kinds: generated -->\n)[\s\S]*?(<!-- end of kinds -->)/;
 const EXAMPLE = /(```frame\n)([\s\S]*?)(```\n\n```hex\n)[\s\S]*?(```)/g;
 
-function render(text: string): string {
-  return text
-    .replace(TABLE, (_, before: string, after: string) => `${before}\n${kindTable()}\n\n${after}`)
-    .replaceAll(EXAMPLE, (_, open: string, json: string, between: string, close: string) =>
-      [open, json, between, hexBlock(json), "\n", close].join(""),
-    );
+function withKindTable(text: string): string {
+  return text.replace(TABLE, (_, before: string, after: string) => `${before}\n${kindTable()}\n\n${after}`);
 }
 
-const current = readFileSync(new URL(`../${PAGE}`, import.meta.url), "utf8");
-writeOrCheck(PAGE, render(current), "npx tsx docs/generate-protocol-tables.ts");
+function withBytes(text: string): string {
+  return text.replaceAll(EXAMPLE, (_, open: string, json: string, between: string, close: string) =>
+    [open, json, between, hexBlock(json), "\n", close].join(""),
+  );
+}
+
+function read(path: string): string {
+  return readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
+}
+
+writeOrCheck(PAGE, withKindTable(read(PAGE)), COMMAND);
+writeOrCheck(FRAMES, withBytes(read(FRAMES)), COMMAND);

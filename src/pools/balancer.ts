@@ -7,6 +7,36 @@
  * PB3. Calls that wait for a member are bounded, keep their order, and are answered by their deadline.
  * PB4. While the parent stops, only calls are taken that work which has begun may need.
  * PB5. A waiting call is skipped only while enough others wait to fill the members' free places.
+ *
+ * The protocol's rules for a pool:
+ *
+ * 1. The pool sends a command to one member, with the same `commandId`, an empty `target`, `idempotent` false, and an
+ *    origin that names the caller. It MUST NOT choose a member that is not ready, is suspect, has reported that it
+ *    drains or leaves, or has answered `DRAINING`.
+ * 2. Commands with the same value of the header `pool-key` SHOULD go to the same member. Commands without that header
+ *    SHOULD go to the member with the fewest unanswered commands. If all members are busy, a nested command MAY go to
+ *    the member that has its outer command. Calls that a handler makes SHOULD NOT inherit that header. A command that
+ *    has timed out or was cancelled counts as unanswered until the member sends an answer without `handlerRuns`, or its
+ *    session ends.
+ * 3. A command goes to another member if it was never sent, if the member left gracefully without having begun it, or
+ *    if it was answered `notStarted` with `DRAINING`, `UNAVAILABLE`, `NOT_READY`, `OVERLOADED`, `UNKNOWN_COMMAND` or
+ *    `CONTRACT_MISMATCH`. When all ready members have rejected it, the last rejection is its outcome. A command that
+ *    may have begun MUST NOT go to another member.
+ * 4. A `commandId` that is in flight, or whose outcome is kept, is not sent to a member again, unless that outcome is
+ *    `unknown` and the command is idempotent.
+ * 5. Without a ready member, a command waits for one until its deadline, or is rejected with `NO_MEMBERS`.
+ * 6. A pool that sends all commands to one active member at a time changes that member only when the member has no
+ *    unanswered command and is not `suspect`.
+ * 7. The pool forgets a member that has left or is dead, and that process may join again with the epoch that it has.
+ *    The pool reports DEGRADED while it has fewer ready members than its minimum. It forwards its parent's shared
+ *    document to the members under the same version number. When the pool ends, it sends its members
+ *    `shutdown.leaving`, so they keep running. It sends them `shutdown.stop` only if its parent shuts the tree down.
+ * 8. A parent that is stopping ends its pools after their last command. Until then, the pools accept commands only from
+ *    the parent itself and from the subtree of a child that has not yet answered one of the parent's calls. They reject
+ *    other commands with `DRAINING`.
+ *
+ * Posts go to the same members, but in turn. With one active member, a pool gives the next one no post while the
+ * previous one may still give posts back.
  */
 import {
   type CallSink,

@@ -7,6 +7,10 @@
  * IN3. A new session is told the latest ones again; what comes twice counts once. Drops push out no other kind there.
  * IN4. Clients report only failures, such as a paused actor, and drops. These have bounds of their own, and push out none
  *      of a node.
+ *
+ * The payload of `status.incidents` is a list of `{ id, atMs, kind, path, text, by, caller }`. `atMs` is in whole
+ * milliseconds since 1970, and the rest are strings. An incident is known by its `id` and `path`, and one of an unknown
+ * `kind` is ignored. A message that is too large loses its oldest incidents.
  */
 import { isAmongClients } from "../../tree/protocol/client-path.js";
 import { sendableText } from "../../tree/protocol/fields.js";

@@ -1,4 +1,21 @@
-/** What operators ask of any node, and what it answers. All of it is plain JSON. */
+/**
+ * What operators ask of any node, and what it answers. All of it is plain JSON.
+ *
+ * - `ft.node.restart` is addressed to the node that is to be restarted, but that node's parent performs and answers it.
+ *   The parent first forwards the call to the node, with the same caller, and waits at most 3 s. If the node answers
+ *   `FORBIDDEN`, the restart is rejected; any other result lets it proceed. The node itself does nothing on receiving
+ *   the call, and answers `done: false`.
+ * - `ft.node.record` records an operator's action under `path` if that path is in the receiving node's subtree, and
+ *   otherwise under the node's own path. `done` is null if the action's outcome is not known.
+ * - A _hold_ is an operator's pause of a node. The node sends a `status.report` with a sequence number when a hold
+ *   begins or ends. When a new process opens a session for a child that was on hold, the parent MUST send
+ *   `ft.node.hold` before any other command, so that the new process is paused too.
+ * - If a pool finds that one of its members (replicas) is on hold and has unanswered calls, it sends the member
+ *   `ft.node.giveBack`, which has no input and no result. The member then rejects, with `UNAVAILABLE`, the calls that
+ *   are waiting for the hold to end. Only ancestors may call this operation.
+ * - If a process answers an operator's action after a newer process has taken its path, the caller gets `unknown`,
+ *   `EXECUTOR_LOST` instead of that answer.
+ */
 import type { Strategy } from "../../../machines/supervision/child-spec.js";
 import type { LinkState } from "../../../machines/node/link.js";
 import type { RouteRefusal } from "../../tree/protocol/direct.js";

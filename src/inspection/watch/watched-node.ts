@@ -6,6 +6,14 @@
  *     was replaced long ago, nor a parent that lost sight of a living child, makes a watcher mourn the present one.
  * W2. An end before the watch began is not its end; it only says why nobody is there.
  * W3. One incarnation's end is reported once.
+ *
+ * The watcher doubts a notice if it has heard traffic in the last 5 s that could contradict it, and in the first 2.5 s
+ * of a watch if it has heard nothing yet. Any sign of life contradicts a parent that only presumes the end. Any other
+ * notice names the ended process's sessions, and only another session on the same subject contradicts it. The watcher
+ * must have heard that session before the named one, or before the notice if it has never heard the named one.
+ *
+ * Without a notice, a node counts as failed after a long silence (40 s). That is longer than a FAILED node waits before
+ * it reconnects, and longer than a parent waits before it gives a child up.
  */
 import { compareEpochs, type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
 import type { ExitKind } from "../../../machines/supervision/child-spec.js";

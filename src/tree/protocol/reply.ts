@@ -4,6 +4,14 @@
  *
  * A `replyTo` is `ask:ID:PATH` for a node's machine and for plain code, `ask:ID:PATH:KIND/ID` for a live actor on that node,
  * and `ask:ID::KIND/ID` for a durable actor. The id cannot be guessed, so it is the only permission that a reply needs.
+ *
+ * A node that drops a post with the header `ft-ask` sends a refusal. Replies travel in posts with `ft-reply`, in order
+ * with their sender's other posts for that path. No node forbids such a post, unless it also has `ft-dropped`,
+ * `ft-alias` or `ft-missed`. A node takes it also while it stops or drains, and the root passes it on to a client. A
+ * reply that no ask waits for, or that cannot be delivered, is dropped without a notice.
+ *
+ * A reply for a durable actor is an item of that kind's `send`, or a message between actors. A node that does not send
+ * to actors itself posts it to the root, which makes that call.
  */
 import { isStorableName } from "../../base/actor-names.js";
 import { MachineError } from "../../base/errors.js";

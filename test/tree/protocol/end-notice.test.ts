@@ -1,4 +1,4 @@
-/** Notices of ends: what is written is read, the document's example is true, and nothing else is read at all. */
+/** Notices of ends: what is written is read, the sample is true, and nothing else is read at all. */
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { Packr } from "msgpackr";
@@ -31,7 +31,7 @@ function withElement(place: number, value: unknown): Uint8Array {
 }
 
 function block(fence: string): string {
-  const text = readFileSync(new URL("../../../docs/internals/protocol.md", import.meta.url), "utf8");
+  const text = readFileSync(new URL("fixtures/frames.txt", import.meta.url), "utf8");
   const [, found] = text.match(new RegExp(`^\`\`\`${fence}\\n([\\s\\S]*?)^\`\`\`$`, "m")) ?? [];
   if (found === undefined) throw new Error(`there is no block ${fence}`);
   return found;
@@ -46,7 +46,7 @@ describe("a notice", () => {
     );
   });
 
-  it("is written as the document says", () => {
+  it("is written as the sample says", () => {
     const notice = JSON.parse(block("notice")) as EndNotice;
     const hex = block("hex notice").replaceAll(/#.*$/gm, "").replaceAll(/\s/g, "");
     expect(Buffer.from(encodeEndNotice(notice)).toString("hex")).toBe(hex);

@@ -1,4 +1,4 @@
-/** Reads `docs/internals/protocol.md`: the layouts and examples of all kinds, and its tables. */
+/** Reads the tables of `docs/internals/protocol.md`, and the sample frames and constants in `fixtures`. */
 import { existsSync, readFileSync } from "node:fs";
 import { type FieldType, LAYOUTS } from "../../../src/tree/protocol/layouts.js";
 import type { Message } from "../../../src/tree/protocol/messages.js";
@@ -7,13 +7,9 @@ import type { KnownFrame } from "./arbitraries.js";
 /** Rows of one table, cells without code marks. */
 export type Rows = readonly (readonly string[])[];
 
-/** What the document says of one kind. */
+/** The sample frames of one kind. */
 export interface KindSection {
   readonly kind: string;
-  /** The line below the heading: numbers, direction, sequence. */
-  readonly summary: string;
-  /** The table of fields: place, name, type, unit, meaning; empty when there are none. */
-  readonly fields: Rows;
   readonly examples: readonly Example[];
 }
 
@@ -24,25 +20,22 @@ export interface Example {
 
 const FILE = new URL("../../../docs/internals/protocol.md", import.meta.url);
 const TEXT = readFileSync(FILE, "utf8");
+const FRAMES = readFileSync(new URL("fixtures/frames.txt", import.meta.url), "utf8");
+const CONSTANTS = readFileSync(new URL("fixtures/constants.txt", import.meta.url), "utf8");
 
 export function kindSections(): readonly KindSection[] {
-  const [, ...sections] = TEXT.split(/^#### (?=`)/m);
-  return sections.map((section) => toSection(section.split(/^#{2,4} /m)[0] ?? ""));
+  const [, ...sections] = FRAMES.split(/^#### /m);
+  return sections.map(toSection);
 }
 
 function toSection(text: string): KindSection {
-  const [heading = "", summary = ""] = text.split(/\n+/);
-  return {
-    kind: plain(heading),
-    summary,
-    fields: tablesOf(text)[0]?.slice(1) ?? [],
-    examples: examplesOf(text, "frame", "hex"),
-  };
+  const [heading = ""] = text.split("\n");
+  return { kind: plain(heading), examples: examplesOf(text, "frame", "hex") };
 }
 
 /** Examples that other encoders may write: they are only decoded. */
 export function foreignExamples(): readonly Example[] {
-  return examplesOf(TEXT, "frame same", "hex any");
+  return examplesOf(FRAMES, "frame same", "hex any");
 }
 
 /** Values in blocks of one kind of fence, each with the bytes in the following block of the other. */
@@ -85,11 +78,16 @@ function withBytes(message: Message): Message {
   return { ...message, ...Object.fromEntries(values) };
 }
 
-/** The rows of the table whose first column has this heading and which comes `nth`. */
+/** The rows of the table whose first column has this heading and which comes `nth`. The page's tables come first. */
 export function table(heading: string, nth = 0): Rows {
-  const found = tablesOf(TEXT).filter((rows) => rows[0]?.[0] === heading)[nth];
+  const found = [TEXT, CONSTANTS].flatMap(tablesOf).filter((rows) => rows[0]?.[0] === heading)[nth];
   if (found === undefined) throw new Error(`there is no table ${nth} of ${heading}`);
   return found.slice(1);
+}
+
+/** The page's text from this heading to the next. */
+export function textBelow(heading: string): string {
+  return TEXT.split(/^#+ /m).find((section) => section.startsWith(`${heading}\n`)) ?? "";
 }
 
 /** All tables, with their headings as the first row. */

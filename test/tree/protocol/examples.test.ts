@@ -1,4 +1,4 @@
-/** `docs/internals/protocol.md` says what the program does: layouts, examples byte for byte, constants and defaults. */
+/** `docs/internals/protocol.md` and its fixtures say what the program does: layouts, bytes, constants and defaults. */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { memoryTransport } from "../../../src/index.js";
@@ -7,7 +7,7 @@ import { decodeFrame, encodeFrame } from "../../../src/tree/protocol/codec.js";
 import { LAYOUTS, UNSEQUENCED } from "../../../src/tree/protocol/layouts.js";
 import { REASON_CHILDREN, REASON_UPLINK, STATES, STATUSES, Type } from "../../../src/tree/protocol/messages.js";
 import { KINDS, plain } from "./arbitraries.js";
-import { deadLinks, foreignExamples, kindSections, table } from "./examples-document.js";
+import { deadLinks, foreignExamples, kindSections, table, textBelow } from "./examples-document.js";
 
 const SECTIONS = kindSections();
 
@@ -32,7 +32,7 @@ function typeName(number: number): string | undefined {
 }
 
 describe("the document", () => {
-  it("has one section for each kind, in the order of the layouts", () => {
+  it("has sample frames for each kind, in the order of the layouts", () => {
     expect(SECTIONS.map(({ kind }) => kind)).toEqual(KINDS);
   });
 
@@ -40,17 +40,16 @@ describe("the document", () => {
     const rows = KINDS.map((kind) => {
       const { type, number, direction, fields } = LAYOUTS[kind];
       const sequenced = UNSEQUENCED.has(kind) ? "no" : "yes";
-      const names = fields.map(([name, , optional]) => (optional ? `${name}?` : name)).join(", ");
+      const names = fields
+        .map(([name, fieldType, optional]) => `${name}:${fieldType}${optional ? "?" : ""}`)
+        .join(", ");
       return [kind, `${type} ${typeName(type)}`, String(number), direction, sequenced, names];
     });
     expect(table("Message")).toEqual(rows);
   });
 
-  it("has a need for each of them", () => {
-    const needs = table("Need")
-      .map(([, messages]) => messages)
-      .join(" ");
-    for (const kind of KINDS) expect(needs.replaceAll("`", " ")).toContain(kind);
+  it("explains each kind below the heading of its type", () => {
+    for (const kind of KINDS) expect(textBelow(`COORD_${typeName(LAYOUTS[kind].type)}`)).toContain(`\`${kind}\``);
   });
 
   it("has no link that leads nowhere", () => {
@@ -74,25 +73,10 @@ describe("the document", () => {
   });
 });
 
-describe.each(SECTIONS)("$kind", ({ kind, summary, fields, examples }) => {
+describe.each(SECTIONS)("$kind", ({ kind, examples }) => {
   const known = KINDS.find((each) => each === kind);
   if (known === undefined) return;
   const layout = LAYOUTS[known];
-
-  it("has the numbers, direction and sequence of its layout", () => {
-    const direction = layout.direction === "down" ? "Down" : "Up";
-    const sequenced = UNSEQUENCED.has(known) ? "Unsequenced" : "Sequenced";
-    expect(summary).toBe(`Type ${layout.type}, kind ${layout.number}. ${direction}. ${sequenced}.`);
-  });
-
-  it("has the fields of its layout in order, each with its meaning", () => {
-    const rows = layout.fields.map(([name, type, optional], i) => {
-      return [String(i + 3), name, optional ? `${type}?` : type];
-    });
-    expect(fields.map(([place, name, type]) => [place, name, type])).toEqual(rows);
-    for (const row of fields) expect(row[4]).not.toBe("");
-    for (const [, name, , unit] of fields) expect(name?.endsWith("Ms")).toBe(unit === "ms");
-  });
 
   it("has an example", () => {
     expect(examples.length).toBeGreaterThan(0);

@@ -23,7 +23,7 @@ interface ForeignOptions {
   readonly ended?: () => void;
 }
 
-/** Section 18: the smallest child. */
+/** Section 17: the smallest child. */
 class ForeignChild {
   state: "alone" | "open" | "ending" | "ended" = "alone";
   epoch: readonly number[] = [];
