@@ -18,7 +18,7 @@ interface Activity {
   readonly steppedAtMs: number;
 }
 
-const ASKED_MAX = 1_000;
+const SURVEYED_MAX = 1_000;
 const AT_ONCE_MAX = 200;
 const NOT_ASKED: Activity = { askedAtMs: 0, problemAtMs: 0, steppedAtMs: 0 };
 
@@ -33,7 +33,7 @@ export async function byActivity(source: Source, scope: string, paths: readonly 
       .map((path) => ({ path, isInside: isInScope(scope, path), ...(known.get(path) ?? NOT_ASKED) }))
       .toSorted((one, other) => Number(other.isInside) - Number(one.isInside) || compare(one, other))
       .map(({ path }) => path);
-  await survey(source, sorted((one, other) => one.askedAtMs - other.askedAtMs).slice(0, ASKED_MAX), known);
+  await survey(source, sorted((one, other) => one.askedAtMs - other.askedAtMs).slice(0, SURVEYED_MAX), known);
   return sorted((one, other) => other.problemAtMs - one.problemAtMs || other.steppedAtMs - one.steppedAtMs);
 }
 

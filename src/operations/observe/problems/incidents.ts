@@ -12,7 +12,7 @@ import { NAMED_MAX, type Problem } from "./problem.js";
 const LISTED_MS = 300_000;
 /** A live actor that was given up stays down. */
 const GIVEN_UP_LISTED_MS = 3_600_000;
-const TEXT_LENGTH_MAX = 400;
+const PROBLEM_LENGTH_MAX = 400;
 
 /** `reportedPaths` are those of the nodes that have a problem already. */
 export function incidentProblems(
@@ -37,7 +37,7 @@ function givenUpProblems(incidents: readonly Incident[]): readonly Problem[] {
     if (actor === null) continue;
     byKind.set(actor.kind, {
       state: "warning",
-      text: text.replace(/^the/, "The").slice(0, TEXT_LENGTH_MAX),
+      text: text.replace(/^the/, "The").slice(0, PROBLEM_LENGTH_MAX),
       remedy: `fix the cause, and start the actor again if it is needed; ${listedFor(GIVEN_UP_LISTED_MS)}`,
       link: ["live-actor", actor.id, { kind: actor.kind }],
       commands: `see the crash with "fractal-tree live explain ${actor.kind} ${actor.id}"`,
@@ -52,7 +52,7 @@ function crashProblems(incidents: readonly Incident[]): readonly Problem[] {
   const byPath = new Map(crashes.map((crash) => [crashOriginOf(crash) ?? crash.path, causeOf(crash)]));
   return [...byPath].slice(-NAMED_MAX).map(([path, cause]) => ({
     state: "warning",
-    text: `The machine ${path} has crashed: ${cause}`.slice(0, TEXT_LENGTH_MAX),
+    text: `The machine ${path} has crashed: ${cause}`.slice(0, PROBLEM_LENGTH_MAX),
     remedy: `it was restarted; fix the cause; ${listedFor(LISTED_MS)}`,
     link: ["machine", path, { show: "crash" }],
     commands: `see the crash with "fractal-tree machine explain ${path}"`,
@@ -68,7 +68,7 @@ function dropProblems(incidents: readonly Incident[]): readonly Problem[] {
   if (latest === undefined) return [];
   const problem: Problem = {
     state: "warning",
-    text: `Events were dropped, the latest at ${latest.path}: ${latest.text}`.slice(0, TEXT_LENGTH_MAX),
+    text: `Events were dropped, the latest at ${latest.path}: ${latest.text}`.slice(0, PROBLEM_LENGTH_MAX),
     remedy: `fix the cause, and send again those that still matter; ${listedFor(LISTED_MS)}`,
     link: ["incidents", "", { q: "drop" }],
     commands: 'see the others among the incidents of "fractal-tree top", or in the log',
