@@ -106,7 +106,7 @@ export class Confinement implements RequestGate {
   }
 
   #reject(link: ChildLink, requestId: string, outcome: Outcome): void {
-    link.requestsTaken++;
+    link.noteRequest();
     this.#port.replyDown(link, requestId).settle(outcome, requestId);
   }
 

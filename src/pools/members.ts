@@ -13,7 +13,7 @@ import { isOverloaded, isToSpare } from "../../machines/pools/sparing.js";
 import type { Outcome } from "../tree/calls/call.js";
 import type { OutgoingCall } from "../tree/calls/call-entry.js";
 import { senderId, upSubject } from "../tree/protocol/subjects.js";
-import type { ChildLink } from "../tree/node/children/child-link.js";
+import type { ChildLink, LinkObserver } from "../tree/node/children/child-link.js";
 import type { Children } from "../tree/node/children/children.js";
 import type { NodeCore } from "../tree/node/core/core.js";
 import type { ResolvedPoolOptions } from "./pool-options.js";
@@ -87,11 +87,12 @@ export class Members {
   /** Takes the transport's hint that nobody listened to a frame, which may be one of another node. */
   noListener(hintSubject: string): void {
     const link = this.#port.children.get(senderId(hintSubject));
-    if (link?.hintSubject !== hintSubject || !link.isOpen) return;
+    if (link?.observer?.hintSubject !== hintSubject || !link.isOpen) return;
+    const { observer } = link;
     const member = this.#memberAt(link);
     if (member.isUnreachable) return;
     member.isUnreachable = true; // PM4
-    link.onHeard = () => this.#heardAgain(member);
+    observer.onHeard = () => this.#heardAgain(member, observer);
     this.#port.membersChanged();
     // After a false hint the member might have nothing to say until its next heartbeat.
     link.channel?.probe();
@@ -149,12 +150,12 @@ export class Members {
     if (known?.boot === link.boot) return known;
     const member = new Member(link);
     this.#byLink.set(link, member);
-    link.hintSubject = upSubject(this.core.options.transport, link.path);
+    link.observer ??= { hintSubject: upSubject(this.core.options.transport, link.path), onHeard: null };
     return member;
   }
 
-  #heardAgain(member: Member): void {
-    member.link.onHeard = null;
+  #heardAgain(member: Member, observer: LinkObserver): void {
+    observer.onHeard = null;
     member.isUnreachable = false;
     this.#port.membersChanged();
   }

@@ -8,6 +8,7 @@ import type { Coordinator } from "../../tree/node/coordination/coordinator.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { Reporter } from "../../tree/node/heartbeat/reporter.js";
 import type { OwnedChildren } from "../../tree/node/owned-children/owned-children.js";
+import { whyNoSession } from "../../tree/node/children/absence.js";
 
 export interface EntriesPort {
   readonly core: NodeCore;
@@ -78,11 +79,11 @@ function finalStateOf({ state, report }: ChildLink): string {
 }
 
 function absenceOf(link: ChildLink, role: SingletonRole | undefined, nowMs: number): string {
-  const { endedWhy, whyNoSession, isAutonomous, lastHeardAtMs } = link;
-  if (isAutonomous) return `missing, last heard ${roughDuration(nowMs - lastHeardAtMs)} ago: ${whyNoSession}`;
+  const { endedWhy, isAutonomous, lastHeardAtMs } = link;
+  if (isAutonomous) return `missing, last heard ${roughDuration(nowMs - lastHeardAtMs)} ago: ${whyNoSession(link)}`;
   if (role === "standby") return "its replica stands by for this singleton";
   if (role === "withdrawn") return endedWhy || "it was stopped on this replica";
-  return whyNoSession;
+  return whyNoSession(link);
 }
 
 /** Counts whole minutes, because each change of an entry is sent to every viewer. */

@@ -11,6 +11,8 @@ import type { NodeParts } from "../../tree/node/node-parts.js";
 
 /** The children whose machines had watchers when they ended. */
 const followed = new WeakSet<ChildLink>();
+/** The encoded views with which the machines of children in this thread have ended. */
+const lastViews = new WeakMap<ChildLink, Uint8Array>();
 
 /**
  * Keeps the last view of the child's machine once the child has ended, unless that view cannot be sent. Its watchers are
@@ -19,13 +21,13 @@ const followed = new WeakSet<ChildLink>();
 export function keepLastView(parent: NodeParts, link: ChildLink, child: StartableNode): void {
   const core = coreOf(child);
   const history = core && historyOf(core);
-  link.lastView = undefined;
+  lastViews.delete(link);
   if (followed.delete(link)) history?.watchers.expectFormer();
   const keep = (): void => {
     if (history?.isFollowed === true) followed.add(link);
     // A child that ends with its parent never counts as gone, so nobody is given its view.
     if (parent.core.isLeaving && parent.owned.owns(link.id)) return;
-    if (history?.latest) link.lastView = new Uint8Array(history.sendable(history.latest));
+    if (history?.latest) lastViews.set(link, new Uint8Array(history.sendable(history.latest)));
   };
   child.ended.then(keep).catch(() => {});
 }
@@ -35,7 +37,7 @@ export function answerForAbsent({ owned, coordinator }: NodeParts, link: ChildLi
   const isLeftDown = child?.state === "stopped" && child.terminated;
   // While the parent itself starts or recovers, a stopped child may only be waiting for its turn.
   const isGone = isLeftDown && child.generation > 0 && coordinator.isAvailable;
-  const kept = isGone ? link.lastView : undefined;
+  const kept = isGone ? lastViews.get(link) : undefined;
   const views = kept === undefined ? [] : [decodePayload(kept, "view") as MachineView];
   return { boot: "", after: 0, views, absence: { why: sendableText(link.absence), isGone } };
 }

@@ -3,7 +3,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { createMachine } from "xstate";
 import { coordinationMachine } from "../../../machines/node/coordination.js";
 import { createNode, type Node, type StartContext } from "../../../src/index.js";
-import { ChildLink } from "../../../src/tree/node/children/child-link.js";
+import { ChildSession } from "../../../src/tree/node/children/child-session.js";
 import { MachineHistory } from "../../../src/machine-nodes/views/history.js";
 import { Uplink } from "../../../src/tree/node/parent/uplink.js";
 import { record, World } from "../node/kit.js";
@@ -27,7 +27,7 @@ async function workOfStop(size: number, add: Add) {
   const steps = vi.spyOn(coordinationMachine, "transition");
   const views = vi.spyOn(MachineHistory.prototype, "sendable");
   const encodedNotices = vi.spyOn(transport, "publish");
-  const framesDown = vi.spyOn(ChildLink.prototype, "publish");
+  const framesDown = vi.spyOn(ChildSession.prototype, "publish");
   const framesUp = vi.spyOn(Uplink.prototype, "publish");
   const dropped = record(shop, "message.dropped");
   const exits = record(shop, "child.exited");
