@@ -1,7 +1,7 @@
 /** Chromium uses the chat example while connections break and replicas are replaced and killed. */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { startChromium } from "../support/servers/chromium.js";
+import { startChromium } from "../support/chromium.js";
 import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/servers/postgres.js";

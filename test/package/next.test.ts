@@ -6,7 +6,7 @@ import { cp, mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { startChromium } from "../support/servers/chromium.js";
+import { startChromium } from "../support/chromium.js";
 import { ENV, pack, runAsUser, temporaryFolder, type TemporaryFolder } from "./user-shell.js";
 
 const EXAMPLE = join(import.meta.dirname, "../../examples/nextjs");

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { Guides } from "../../docs/site/guides.js";
 import { writeSite } from "../../docs/site/site.js";
 import * as main from "../../src/index.js";
-import { startChromium } from "../support/servers/chromium.js";
+import { startChromium } from "../support/chromium.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
 const folder = mkdtempSync(join(tmpdir(), "fractal-tree-site-"));

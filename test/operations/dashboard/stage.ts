@@ -6,7 +6,7 @@ import { dashboard, type DashboardOptions } from "../../../src/dashboard.js";
 import { listen } from "../../../src/operations/dashboard/listen.js";
 import { type Client, createClient, type Node, type Transport } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
-import { startChromium } from "../../support/servers/chromium.js";
+import { startChromium } from "../../support/chromium.js";
 import { type NatsServer, startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { PATIENT, startShop } from "./shop.js";

@@ -56,7 +56,7 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/node/children/strangers.ts",
-        find: "if (grantOf(core, id) !== null) return",
+        find: "if (core.owner?.distrusts(id) === true) return",
         replace: "if (false) return",
       },
     ],
@@ -65,7 +65,13 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
   {
     name: "believes-confined-announcement",
     bug: "a parent believes the newer epoch that a confined child announces",
-    edits: [{ file: "src/tree/node/children/admission.ts", find: " && grantOf(this.#core, id) === null", replace: "" }],
+    edits: [
+      {
+        file: "src/tree/node/children/admission.ts",
+        find: " && this.#core.owner?.distrusts(id) !== true",
+        replace: "",
+      },
+    ],
     withinSeeds: 60,
   },
   {

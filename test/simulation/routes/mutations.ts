@@ -2,22 +2,22 @@
 import type { Edit, Mutation } from "../mutations/mutation.js";
 
 function edit(file: string, find: string, replace: string): Edit {
-  return { file: `src/tree/node/${file}`, find, replace };
+  return { file: `src/${file}`, find, replace };
 }
 
 function known(name: string, bug: string, ...edits: readonly Edit[]): Mutation {
   return { name: `route-${name}`, bug, edits, withinSeeds: 500 };
 }
 
-const MEMBER_SESSION = "direct/member-session.ts";
-const TICKET_REQUESTS = "routing/ticket-requests.ts";
+const MEMBER_SESSION = "pools/direct/member-session.ts";
+const TICKET_REQUESTS = "tree/node/routing/ticket-requests.ts";
 
 export const ROUTE_MUTATIONS: readonly Mutation[] = [
   known(
     "resends",
     "a call whose session was lost is sent again in a new one",
     edit(
-      "direct/direct-call.ts",
+      "pools/direct/direct-call.ts",
       'if (outcome.status === "notStarted" && FOR_ANOTHER',
       'if (outcome.status === "unknown" || FOR_ANOTHER',
     ),
@@ -25,7 +25,7 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
   known(
     "trusts-list",
     "removal from the member list counts as a graceful leave",
-    edit("direct/route-members.ts", "session?.calls.recall(", 'session?.end("left", '),
+    edit("pools/direct/route-members.ts", "session?.calls.recall(", 'session?.end("left", '),
   ),
   known(
     "caller-names-session",
@@ -54,8 +54,8 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
   known(
     "waits-for-parent",
     "a member that waits to hear from its parent keeps its direct calls",
-    edit("handlers/executor.ts", "call.isDirect === true && !this.#port.mayStart(call, nowMs)", "false"),
-    edit("handlers/handler-queue.ts", "this.#refuseDirect(this.#waiting.values());", ""),
+    edit("tree/node/handlers/executor.ts", "call.isDirect === true && !this.#port.mayStart(call, nowMs)", "false"),
+    edit("tree/node/handlers/handler-queue.ts", "this.#refuseDirect(this.#waiting.values());", ""),
   ),
   known(
     "passes-strict-rule",
@@ -65,21 +65,21 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
   known(
     "outlasts-rule",
     "a ticket lasts longer than a rule's authorizeCacheMs",
-    edit("direct/tickets.ts", "Math.min(allowedMs, ticketMs)", "ticketMs"),
+    edit("pools/direct/tickets.ts", "Math.min(allowedMs, ticketMs)", "ticketMs"),
   ),
   known(
     "renews-late",
     "a ticket is renewed only shortly before it expires",
-    edit("direct/route-tickets.ts", "lifetimeMs / 3", "lifetimeMs * 0.9"),
+    edit("pools/direct/route-tickets.ts", "lifetimeMs / 3", "lifetimeMs * 0.9"),
   ),
   known(
     "keeps-listening",
     "a caller's subscription outlives it",
-    edit("direct/route.ts", "this.#lists?.unsubscribe();", ""),
+    edit("pools/direct/route.ts", "this.#lists?.unsubscribe();", ""),
   ),
   known(
     "forgets-lost-answers",
     "an answer that was lost with its session is forgotten, so the tree runs the call again",
-    edit("core/core.ts", "this.needLostAnswers().keep(peer, channel);", ";"),
+    edit("tree/node/core/core.ts", "this.needLostAnswers().keep(peer, channel);", ";"),
   ),
 ];

@@ -3,7 +3,7 @@ import { build } from "esbuild";
 import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
 import { ROOT } from "../../package/user-shell.js";
-import { startChromium } from "../../support/servers/chromium.js";
+import { startChromium } from "../../support/chromium.js";
 import { eventually } from "../../support/eventually.js";
 import { chat, chatGateway, listen, say, startChats } from "./stage.js";
 

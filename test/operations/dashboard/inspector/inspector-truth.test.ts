@@ -10,7 +10,7 @@ import { liveKind } from "../../../../src/actors/live/declare-kind.js";
 import { liveActors } from "../../../../src/actors/live/live.js";
 import { createNode, machineAt } from "../../../../src/index.js";
 import { connectNats } from "../../../../src/nats.js";
-import { startChromium } from "../../../support/servers/chromium.js";
+import { startChromium } from "../../../support/chromium.js";
 import { eventually } from "../../../support/eventually.js";
 import { startNatsServer } from "../../../support/servers/nats-server.js";
 import { startTcpProxy } from "../../../support/servers/tcp-proxy.js";
