@@ -76,7 +76,7 @@ export const SCENARIO_BUGS: readonly Bug[] = [
   [
     "watch-skips",
     "a watch skips large views",
-    `${CLUSTER}/watches/watch-sessions.ts`,
+    `${CLUSTER}/watches/shard-watches.ts`,
     "BUFFER_BYTES_MAX = 134_217_728",
     "BUFFER_BYTES_MAX = 1_048_576",
   ],

@@ -5,7 +5,7 @@ import type { Clock } from "../../../base/time/clock.js";
 import type { ShardEnd } from "../../shard/ports.js";
 import type { Shard } from "../../shard/shard.js";
 import type { KindStore, ShardStore } from "../../state/state.js";
-import { WatchSessions } from "../watches/watch-sessions.js";
+import { ShardWatches } from "../watches/shard-watches.js";
 
 export interface ShardSlotPort {
   readonly store: KindStore;
@@ -21,7 +21,7 @@ export interface ShardSlotPort {
 
 export interface OpenShard {
   readonly shard: Shard;
-  readonly watches: WatchSessions;
+  readonly watches: ShardWatches;
   /** That of the claim. */
   readonly generation: string | undefined;
 }
@@ -119,7 +119,7 @@ export class ShardSlot {
       claim = await unlessAborted(claiming, signal);
       signal.throwIfAborted();
       const shard = port.start(claim);
-      this.#open = { shard, watches: new WatchSessions(shard, port.clock), generation: claim.generation };
+      this.#open = { shard, watches: new ShardWatches(shard, port.clock), generation: claim.generation };
     } catch (error) {
       if (claim === undefined) claiming.then((late) => this.#release(late)).catch(() => {});
       else await this.#release(claim);

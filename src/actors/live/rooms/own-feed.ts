@@ -2,13 +2,13 @@
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import { roomBytesOf } from "../encoded-views.js";
 import type { Peer, WatchRequest } from "../messages.js";
-import type { Emit, WatchSessions } from "../watch-sessions.js";
+import type { Emit, ServedWatches } from "../served-watches.js";
 import { encodeItem, type FeedItem, pagesOf } from "./feed-items.js";
 import type { LocalMembers } from "./local-members.js";
 
 export interface OwnFeedPort {
   readonly core: NodeCore;
-  readonly sessions: WatchSessions;
+  readonly sessions: ServedWatches;
   readonly local: LocalMembers;
   /** A follower has come or gone. */
   feedsChanged(): void;

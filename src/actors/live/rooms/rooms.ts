@@ -16,7 +16,7 @@ import type { LiveActor } from "../live-actor.js";
 import { ADMISSION_SHARE, BACKLOG_MIN_BYTES, memoryOf } from "../live-memory.js";
 import { addressOf, keyOf, liveError } from "../messages.js";
 import type { Registrar } from "../registrar.js";
-import type { WatchSessions } from "../watch-sessions.js";
+import type { ServedWatches } from "../served-watches.js";
 import type { BroadcastEvent } from "./broadcast-event.js";
 import { type Broadcast, ROOMS_KIND } from "./feed-items.js";
 import { LocalMembers } from "./local-members.js";
@@ -36,7 +36,7 @@ const CALL_BYTES = 1_536;
 export class Rooms implements OwnFeedPort, PeerFeedsPort {
   readonly core: NodeCore;
   readonly client: LiveClient;
-  readonly sessions: WatchSessions;
+  readonly sessions: ServedWatches;
   readonly presence: Presence;
   readonly local: LocalMembers;
   readonly feed: OwnFeed = new OwnFeed(this);
@@ -54,7 +54,7 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
   /** The error of a site whose `confine` keeps it from the root's directory. Its broadcasts reach nobody. */
   #denial: Error | null = null;
 
-  constructor(client: LiveClient, sessions: WatchSessions, registrar: Registrar) {
+  constructor(client: LiveClient, sessions: ServedWatches, registrar: Registrar) {
     this.core = client.core;
     this.client = client;
     this.sessions = sessions;
