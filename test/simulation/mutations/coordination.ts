@@ -48,9 +48,9 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 300,
     edits: [
       {
-        file: "src/tree/session/channel.ts",
-        find: "if (ahead === 1) this.#advance(message);\n    else if (ahead > 1) this.#keep(message, ahead);",
-        replace: "if (ahead >= 1) this.#advance(message);",
+        file: "src/tree/session/sequence-receiver.ts",
+        find: "if (ahead > 1) return this.#keep(message, ahead, link.heardAtMs);",
+        replace: "",
       },
     ],
   },
