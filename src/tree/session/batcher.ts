@@ -9,7 +9,7 @@
  * - **At the end of the event-loop iteration,** if the link is busy, because more messages are then likely to follow.
  * - **Early,** as soon as it is large, so that the peer works on it while we make the next one.
  *
- * Example: a loop makes 100 calls to an idle child in another process. The first schedules a microtask. The 64th makes
+ * Example: a loop sends 100 commands to an idle peer in another process. The first schedules a microtask. The 64th makes
  * the batch large, so 64 commands leave in one frame. The other 36 leave in a second frame after the loop.
  *
  * BAT1. Messages leave in the order in which they were added, and none waits for a timer.
