@@ -61,7 +61,7 @@ export class ClientDesk implements ChildrenPort {
     this.#core = core;
     this.#inbox = inbox;
     this.links = new ClientLinks(core, this, []);
-    this.#judge = new SilenceJudge(core, this.links, null);
+    this.#judge = new SilenceJudge({ core, children: this.links, uplink: null });
   }
 
   get clock(): Clock {

@@ -209,12 +209,12 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/node/heartbeat/pulse.ts",
-        find: "    if (isLate) this.#judgeAfterDraining();\n    else ",
+        find: "    if (isLate) this.#judgeAfterReading();\n      else ",
         replace: "    ",
       },
       {
         file: "src/tree/node/heartbeat/pulse.ts",
-        find: "    this.#stalled(latenessMs);\n    if (isLate)",
+        find: "    this.#noteStall(latenessMs);\n    if (isLate)",
         replace: "    if (isLate)",
       },
     ],
@@ -237,10 +237,9 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 10,
     edits: [
       {
-        file: "src/tree/node/heartbeat/pulse.ts",
-        find: "return isCalm ? this.#longestMs(true) : growInterval(intervalMs, this.#core.options.heartbeat);",
-        replace:
-          "return Math.min(growInterval(intervalMs + 1e9, this.#core.options.heartbeat), this.#core.options.heartbeat.minMs);",
+        file: "src/tree/node/heartbeat/local-heartbeat-sender.ts",
+        find: "return isLong ? core.options.localIntervalMs : super.nextIntervalMs(to, intervalMs);",
+        replace: "return core.options.heartbeat.minMs;",
       },
     ],
   },

@@ -22,21 +22,37 @@ import { isOverdue, verdictOn } from "./child-silence.js";
 /** Children asked at one look: when thousands fall silent together, each is asked more rarely. */
 const ASKED_MAX = 500;
 
+interface SilenceJudgePort {
+  readonly core: NodeCore;
+  readonly children: Children;
+  readonly uplink: Uplink | null;
+}
+
 export class SilenceJudge {
-  readonly #core: NodeCore;
-  readonly #children: Children;
-  readonly #uplink: Uplink | null;
-  readonly #probeIntervalMs: number;
+  readonly #port: SilenceJudgePort;
   /** Children that were overdue when we last looked. */
   #overdue = 0;
   #looks = 0;
   #massSilenceAtMs: number | null = null;
 
-  constructor(core: NodeCore, children: Children, uplink: Uplink | null) {
-    this.#core = core;
-    this.#children = children;
-    this.#uplink = uplink;
-    this.#probeIntervalMs = probeIntervalMs(core.options.heartbeat.minMs);
+  constructor(port: SilenceJudgePort) {
+    this.#port = port;
+  }
+
+  get #core(): NodeCore {
+    return this.#port.core;
+  }
+
+  get #children(): Children {
+    return this.#port.children;
+  }
+
+  get #uplink(): Uplink | null {
+    return this.#port.uplink;
+  }
+
+  get #probeIntervalMs(): number {
+    return probeIntervalMs(this.#core.options.heartbeat.minMs);
   }
 
   /** When somebody's silence, or progress, is to be looked at next; Infinity while nobody is there. */
