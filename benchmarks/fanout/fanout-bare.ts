@@ -9,12 +9,12 @@ import type { Transport } from "fractal-tree";
 import { realClock } from "../../src/base/time/real-clock.js";
 import { ackIn } from "../../src/tree/session/acknowledger.js";
 import { Alarm, type AlarmPort } from "../../src/base/time/alarm.js";
-import type { Outlet } from "../../src/tree/node/core/core.js";
 import { decodeBroadcast, FrameLetter } from "../../src/tree/session/frame-letter.js";
 import { Registry } from "../../src/tree/calls/registry.js";
 import type { CommandRun, CompleteCommand, Frame, Message } from "../../src/tree/protocol/messages.js";
 import { decodePayload, encodePayload } from "../../src/tree/protocol/payloads/payload.js";
 import { frameFrom, frameOf, listen, newCommand, outletTo, publish } from "./fanout-floor.js";
+import type { Outlet } from "../../src/tree/node/core/publishing.js";
 
 /** Of the broadcasts. */
 const SESSION = "q3JkT0aZ";

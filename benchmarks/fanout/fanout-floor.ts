@@ -4,11 +4,11 @@
  * up, ordered, remembered, timed or judged.
  */
 import type { Transport } from "fractal-tree";
-import type { Outlet } from "../../src/tree/node/core/core.js";
 import { type Carried, decodeCarried, FrameLetter } from "../../src/tree/session/frame-letter.js";
 import { type Decoded, encodeFrame } from "../../src/tree/protocol/codec.js";
 import type { CommandRun, CompleteCommand, Frame } from "../../src/tree/protocol/messages.js";
 import { decodePayload, encodePayload } from "../../src/tree/protocol/payloads/payload.js";
+import type { Outlet } from "../../src/tree/node/core/publishing.js";
 
 const ID = "k3j9x02mf8qa0001";
 const HEADER = { version: 1, session: "q3JkT0aZ", ack: 1, broadcastAck: 0, credit: 1_024 };

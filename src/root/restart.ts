@@ -9,6 +9,7 @@ import type { Lease } from "../../machines/leases/lease-tables.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Node } from "../node-api/node.js";
 import { threadBoots } from "../tree/supervision/boots.js";
+import { isInThread } from "../tree/node/core/thread-peers.js";
 
 /** `strong` if the system holds the lock for the process, and `weak` for a lock file. */
 export type FolderLockKind = "strong" | "weak";
@@ -43,6 +44,7 @@ export class Restart {
   }
 
   #isInThisProcess({ boot }: Lease): boolean {
-    return boot === this.#root.boot || coreOf(this.#root)?.isLocal(boot) === true || threadBoots.has(boot);
+    const core = coreOf(this.#root);
+    return boot === this.#root.boot || (core !== undefined && isInThread(core, boot)) || threadBoots.has(boot);
   }
 }

@@ -29,6 +29,7 @@ import {
   toHostReport,
 } from "./protocol.js";
 import { formerRootOf } from "../../coordination/replicas/root-succession.js";
+import { isInThread } from "../../tree/node/core/thread-peers.js";
 
 export interface HostDirectoryPort {
   readonly core: NodeCore;
@@ -115,7 +116,7 @@ class HostDirectory {
   #register(kind: string, entry: HostEntry): Omit<Registration, "digest"> {
     const { core, work } = this.#port;
     const rejection = rejectionOf(entry, this.#listing(kind).hosts, work.requesting.serves(exits.ended.command));
-    const needsRenewal = entry.boot !== core.boot && !core.isLocal(entry.boot);
+    const needsRenewal = entry.boot !== core.boot && !isInThread(core, entry.boot);
     const wasListed = this.#kinds.get(kind)?.get(entry.path)?.entry.boot === entry.boot;
     if (rejection === null && !core.isOver) this.#admit(kind, entry, needsRenewal);
     const ageMs = core.now() - (this.#listedSinceMs.get(this.#kinds.get(kind) ?? {}) ?? core.now());

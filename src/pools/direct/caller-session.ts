@@ -25,9 +25,10 @@ import { unackedMaxOf } from "../../tree/session/unacked-max.js";
 import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
 import type { Clock } from "../../base/time/clock.js";
 import { toCommandRun } from "../../tree/node/children/command-run.js";
-import type { NodeCore, Outlet } from "../../tree/node/core/core.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
 import { deathEvidenceOf } from "../../tree/node/core/death-evidence.js";
 import { noteLinkOverload } from "../../tree/node/core/overload.js";
+import { type Outlet, publishFrame } from "../../tree/node/core/publishing.js";
 
 /** `left`: the member stopped in order. `silent`: it did not answer. `refused`: it opened no session. `closed`: anything else. */
 export type SessionEnd = "left" | "silent" | "refused" | "closed";
@@ -183,7 +184,7 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
 
   publish(frame: FrameLetter, ttlMs: number): boolean {
     this.#core.tap?.carried(this.#core.path, this.#port.path, frame.messages);
-    return this.#core.publish(this.#port.outlet, frame, ttlMs, this.#port.hintSubject);
+    return publishFrame(this.#core, this.#port.outlet, frame, ttlMs, this.#port.hintSubject);
   }
 
   get isFull(): boolean {

@@ -4,8 +4,9 @@ import { rememberLatest } from "../../base/remember-latest.js";
 import { directAnswerSubject } from "../../tree/protocol/subjects.js";
 import { type Carried, decodeCarried, frameApart } from "../../tree/session/frame-letter.js";
 import type { Subscription } from "../../tree/transport/transport.js";
-import type { NodeCore, Outlet } from "../../tree/node/core/core.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
 import { CallerSession, type CallerSessionPort } from "./caller-session.js";
+import { listenToFrames, type Outlet, publishFrame } from "../../tree/node/core/publishing.js";
 
 export interface CallerSessionsPort {
   readonly core: NodeCore;
@@ -33,7 +34,7 @@ export class CallerSessions {
     this.#port = port;
     this.#group = group;
     const subject = directAnswerSubject(core.options.transport, group, core.path, "*");
-    this.#subscription = core.listen(subject, (carried) => this.#receive(carried));
+    this.#subscription = listenToFrames(core, subject, (carried) => this.#receive(carried));
     this.#hints = core.options.transport.onNoListener?.((hintSubject) => {
       for (const session of this.all()) session.noListener(hintSubject);
     });
@@ -75,7 +76,7 @@ export class CallerSessions {
   #repeatEnd({ session }: Frame): void {
     const outlet = this.#ended.get(session);
     if (outlet === undefined) return;
-    this.#port.core.publish(outlet, frameApart([{ kind: "shutdown.leaving", seq: 0, reason: "" }], session));
+    publishFrame(this.#port.core, outlet, frameApart([{ kind: "shutdown.leaving", seq: 0, reason: "" }], session));
   }
 
   #receiveSessionless(message: Message | UnknownMessage): void {

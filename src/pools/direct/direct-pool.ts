@@ -15,6 +15,7 @@ import type { ResolvedPoolOptions } from "../pool-options.js";
 import type { TicketSource } from "../balancer.js";
 import type { Members } from "../members.js";
 import { requestedOperation, type TicketIssuer } from "./tickets.js";
+import { publishBytes } from "../../tree/node/core/publishing.js";
 
 const PUBLISH_INTERVAL_MS = 250;
 
@@ -63,7 +64,7 @@ export class DirectPool implements TicketSource, AlarmPort {
     this.#publishedCounter = list.counter;
     this.#publishedAtMs = nowMs;
     const subject = membersSubject(core.options.transport, core.path);
-    core.publishBytes(subject, new Uint8Array(encodePayload(list, "members")), this.#options.ticketMs);
+    publishBytes(core, subject, new Uint8Array(encodePayload(list, "members")), this.#options.ticketMs);
     return Infinity;
   }
 

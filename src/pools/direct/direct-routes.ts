@@ -18,6 +18,7 @@ import { Route, type RoutePort } from "./route.js";
 import { requestedOperation, TicketIssuer, type TicketKey } from "./tickets.js";
 import type { RoutableCall, Shortcuts } from "../../tree/node/caller/shortcuts.js";
 import { takesDirectRoutes } from "./offers.js";
+import { directOffers } from "../../tree/node/core/direct-offers.js";
 
 export interface DirectRoutesPort extends MemberSessionsPort {
   readonly work: { readonly executor: Executor; wayTo(path: string, name: string): Destination };
@@ -80,10 +81,10 @@ export class DirectRoutes implements RoutePort, Shortcuts {
 
   /** Answers a ticket request for an operation that this node offers itself. */
   grant({ origin, meta }: Invocation): TicketGrant | null {
-    const { directOffers, boot, epoch } = this.core;
+    const { boot, epoch } = this.core;
     const caller = origin?.caller ?? null;
     const operation = requestedOperation(meta);
-    const offer = directOffers?.get(operation);
+    const offer = directOffers.get(this.core)?.get(operation);
     if (caller === null || offer === undefined) return null;
     const { issuer } = (this.#own ??= this.#newGroupOfOne());
     const list = { issuer: issuer.id, epoch, counter: 0, members: [{ id: SELF_ID, boot, direct: true }] };

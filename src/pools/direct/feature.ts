@@ -4,6 +4,7 @@ import type { Feature, NodeParts } from "../../tree/node/node-parts.js";
 import { TICKET_REQUEST } from "../../tree/protocol/direct.js";
 import { DirectRoutes } from "./direct-routes.js";
 import { takesDirectRoutes } from "./offers.js";
+import { directOffers } from "../../tree/node/core/direct-offers.js";
 
 /** A node has them once it calls a direct group, or is a member of one. */
 const routes = perNode((node: NodeParts) => {
@@ -16,7 +17,7 @@ export const DIRECT_ROUTES: Feature = {
   shortcutOffered: (node, path, call, answer) => routes.need(node).needRoute(path)?.offered(call, answer),
   keyReceived: (node, key) => routes.need(node).joinedPool(node.core.parentPath ?? "", key),
   handler(node, name) {
-    if (name !== TICKET_REQUEST || node.core.directOffers === null) return undefined;
+    if (name !== TICKET_REQUEST || !directOffers.has(node.core)) return undefined;
     return (_, call) => routes.need(node).grant(call);
   },
   connectionChanged: (node, { connected }) => routes.of(node)?.connectionChanged(connected),

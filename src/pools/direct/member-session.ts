@@ -19,12 +19,13 @@ import type { FrameLetter } from "../../tree/session/frame-letter.js";
 import { unackedMaxOf } from "../../tree/session/unacked-max.js";
 import { PROTOCOL_VERSION } from "../../tree/protocol/versions.js";
 import { type Clock, randomId } from "../../base/time/clock.js";
-import type { NodeCore, Outlet } from "../../tree/node/core/core.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
 import type { TicketFault } from "../../tree/node/core/events.js";
 import type { Executor } from "../../tree/node/handlers/executor.js";
 import { isFromAbove, refusalBy } from "../../tree/node/routing/authorization.js";
 import { toAnswer } from "../../tree/node/routing/command-router.js";
 import { isExpired, type TicketVerifier, type VerifiedTicket } from "./tickets.js";
+import { type Outlet, publishFrame } from "../../tree/node/core/publishing.js";
 
 export interface MemberSessionPort {
   readonly core: NodeCore;
@@ -149,7 +150,7 @@ export class MemberSession implements ChannelPort {
 
   publish(frame: FrameLetter, ttlMs: number): boolean {
     this.#core.tap?.carried(this.#core.path, this.connection.caller, frame.messages);
-    return this.#core.publish(this.connection.outlet, frame, ttlMs);
+    return publishFrame(this.#core, this.connection.outlet, frame, ttlMs);
   }
 
   drop(reason: string): void {

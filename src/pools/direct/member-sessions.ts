@@ -17,6 +17,7 @@ import type { TicketFault } from "../../tree/node/core/events.js";
 import type { Executor } from "../../tree/node/handlers/executor.js";
 import { MemberSession, type MemberSessionPort } from "./member-session.js";
 import { isExpired, TicketVerifier } from "./tickets.js";
+import { listenToFrames, outletOf, publishFrame } from "../../tree/node/core/publishing.js";
 
 export interface MemberSessionsPort {
   readonly core: NodeCore;
@@ -58,7 +59,7 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
     this.#id = id;
     const pattern = directCallSubject(transport, group, { id, boot: core.boot }, ">");
     this.#prefixLength = pattern.length - 1;
-    this.#subscription = core.listen(pattern, (carried, subject) => this.#receive(carried, subject));
+    this.#subscription = listenToFrames(core, pattern, (carried, subject) => this.#receive(carried, subject));
   }
 
   get clock(): Clock {
@@ -145,7 +146,7 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
     const reason = this.#obstacleTo(message, caller, known === undefined);
     if (reason !== null) return this.#tell(caller, { kind: "error.connect", seq: 0, callerBoot, attempt, reason });
     if (known !== undefined) this.forget(known);
-    const outlet = this.core.outlet(this.#answerSubject(caller));
+    const outlet = outletOf(this.core, this.#answerSubject(caller));
     const session = new MemberSession(this, { caller, callerBoot, attempt, subject, outlet }); // DM1
     this.#byId.set(session.channel.session, session);
     this.#byProcess.set(processKey(caller, callerBoot), session);
@@ -182,7 +183,7 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
   }
 
   #tell(caller: string, message: UpMessage): void {
-    this.core.publish(this.#answerSubject(caller), frameApart([message]));
+    publishFrame(this.core, this.#answerSubject(caller), frameApart([message]));
   }
 
   #answerSubject(caller: string): string {

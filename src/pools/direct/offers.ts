@@ -2,6 +2,7 @@
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { POOL_DEFAULTS } from "../pool-options.js";
+import { directOffers } from "../../tree/node/core/direct-offers.js";
 
 const declining = new WeakSet<NodeCore>();
 
@@ -17,7 +18,8 @@ export function offerDirectly(
 ): () => void {
   const core = coreOf(endpoint);
   if (core === undefined) return () => {};
-  const offers = (core.directOffers ??= new Map());
+  const offers = directOffers.get(core) ?? new Map<string, { readonly ticketMs: number }>();
+  directOffers.set(core, offers);
   const offer = { ticketMs };
   const offered = [...names];
   for (const name of offered) offers.set(name, offer);

@@ -5,9 +5,10 @@ import type { ListedMember } from "../../tree/protocol/direct.js";
 import type { Ticket } from "../../tree/protocol/messages.js";
 import { directAnswerSubject, directCallSubject, SELF_ID } from "../../tree/protocol/subjects.js";
 import { NEVER_MS } from "../../base/time/clock.js";
-import type { NodeCore, Outlet } from "../../tree/node/core/core.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
 import type { CallerSession, CallerSessionPort, SessionEnd } from "./caller-session.js";
 import type { CallerSessions } from "./caller-sessions.js";
+import { type Outlet, outletOf } from "../../tree/node/core/publishing.js";
 
 export interface RouteMemberPort {
   readonly core: NodeCore;
@@ -60,7 +61,9 @@ export class RouteMember implements Choosable, Sparable, CallerSessionPort {
     this.path = listed.id === SELF_ID ? group : `${group}.${listed.id}`;
     this.hash = hashOf(listed.id);
     this.isDirect = listed.direct;
-    this.outlet = listed.direct ? core.outlet(directCallSubject(core.options.transport, group, listed, core.path)) : "";
+    this.outlet = listed.direct
+      ? outletOf(core, directCallSubject(core.options.transport, group, listed, core.path))
+      : "";
     // By boot, because a restarted member may have the same id. A group of one has no other member to turn to.
     this.hintSubject =
       listed.id === SELF_ID ? undefined : directAnswerSubject(core.options.transport, group, core.path, listed.boot);

@@ -3,6 +3,8 @@ import type { Subscription } from "../transport/transport.js";
 import type { NodeCore } from "./core/core.js";
 import { isFirstToLogConnection } from "./core/process-lines.js";
 import type { NodeParts } from "./node-parts.js";
+import { publishBytes } from "./core/publishing.js";
+import { endSubject } from "../protocol/subjects.js";
 
 /** Subscribes the node to its transport's connection changes and to its server's errors. */
 export function followTransport(node: NodeParts): Subscription {
@@ -18,7 +20,7 @@ export function followTransport(node: NodeParts): Subscription {
 function connectionChanged(node: NodeParts, connected: boolean): void {
   const { core } = node;
   core.disconnectedAtMs = connected ? null : (core.disconnectedAtMs ?? core.now());
-  if (!connected) core.probeTransport();
+  if (!connected) probeTransport(core);
   else node.pulse.noteResumed();
   tell(node, connected);
   // A node with only local sessions has missed nothing, and would take minutes to lower its score again.
@@ -27,6 +29,11 @@ function connectionChanged(node: NodeParts, connected: boolean): void {
   node.pulse.forgive(core.now());
   for (const feature of node.features) feature.connectionChanged?.(node, { connected });
   if (connected && node.phase === "running") catchUp(node);
+}
+
+/** Finds out whether a transport that is disconnected is closed for good: it refuses then what it would drop otherwise. */
+function probeTransport(core: NodeCore): void {
+  publishBytes(core, endSubject(core.options.transport, core.path), new Uint8Array(0), 0);
 }
 
 function tell(node: NodeParts, connected: boolean): void {

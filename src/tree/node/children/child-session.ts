@@ -9,12 +9,13 @@ import { downSubject } from "../../protocol/subjects.js";
 import type { Channel, ChannelPort } from "../../session/channel.js";
 import type { FrameLetter } from "../../session/frame-letter.js";
 import { unackedMaxOf } from "../../session/unacked-max.js";
-import { type Outlet, UNJUDGED } from "../core/core.js";
 import { deathEvidenceOf } from "../core/death-evidence.js";
 import type { ChildLink } from "./child-link.js";
 import { DelayedStop } from "./delayed-stop.js";
 import type { Offer } from "./offer.js";
 import type { Refill, RefilledChild } from "./refill.js";
+import { type Outlet, outletOf, publishFrame } from "../core/publishing.js";
+import { UNJUDGED } from "../core/thread-peers.js";
 
 export class ChildSession implements ChannelPort, RefilledChild {
   readonly #link: ChildLink;
@@ -40,7 +41,7 @@ export class ChildSession implements ChannelPort, RefilledChild {
     const { core } = link.parent;
     this.#link = link;
     this.isLocal = offer.isLocal;
-    this.outlet = core.outlet(downSubject(core.options.transport, link.path), offer);
+    this.outlet = outletOf(core, downSubject(core.options.transport, link.path), offer);
     this.attempt = offer.attempt;
     this.detector = offer.isLocal ? UNJUDGED : createDetector(core.now(), core.options.heartbeat.minMs);
     this.broadcastAck = offer.broadcastStart;
@@ -99,7 +100,7 @@ export class ChildSession implements ChannelPort, RefilledChild {
     const { parent, path, observer } = this.#link;
     const { core } = parent;
     core.tap?.carried(core.path, path, frame.messages);
-    return core.publish(this.outlet, frame, ttlMs, observer?.hintSubject);
+    return publishFrame(core, this.outlet, frame, ttlMs, observer?.hintSubject);
   }
 
   deliver(message: Message | UnknownMessage): void {

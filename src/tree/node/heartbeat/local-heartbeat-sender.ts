@@ -11,6 +11,7 @@
  */
 import { pacerOf } from "../../../base/time/pacer.js";
 import { type Direction, HeartbeatSender, type HeartbeatSenderPort } from "./heartbeat-sender.js";
+import { staysInThread } from "../core/thread-peers.js";
 
 export interface LocalHeartbeatSenderPort extends HeartbeatSenderPort {
   /** The owner of the timer, which `schedule` sets again. */
@@ -82,7 +83,7 @@ export class LocalHeartbeatSender extends HeartbeatSender<LocalHeartbeatSenderPo
   /** For a root, whether its transport stays in this thread. */
   get #isParentLocal(): boolean {
     const { core, uplink } = this.port;
-    return uplink === null ? core.staysInThread : uplink.isLocal;
+    return uplink === null ? staysInThread(core) : uplink.isLocal;
   }
 
   get #isChildrenIntervalLong(): boolean {

@@ -18,6 +18,7 @@ import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
 import type { Uplink } from "../parent/uplink.js";
 import { isOverdue, verdictOn } from "./child-silence.js";
+import { staysInThread } from "../core/thread-peers.js";
 
 /** Children asked at one look: when thousands fall silent together, each is asked more rarely. */
 const ASKED_MAX = 500;
@@ -69,7 +70,7 @@ export class SilenceJudge {
   #usualMs(mustSeeProgress: boolean): number {
     const { heartbeat, localIntervalMs } = this.#core.options;
     // These looks are also how a root on a network notices its own short stalls.
-    const isNetworkRoot = this.#uplink === null && !this.#core.staysInThread;
+    const isNetworkRoot = this.#uplink === null && !staysInThread(this.#core);
     return this.#children.areLocal && !mustSeeProgress && !isNetworkRoot ? localIntervalMs : heartbeat.minMs;
   }
 

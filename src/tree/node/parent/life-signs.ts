@@ -6,6 +6,7 @@ import { frameApart } from "../../session/frame-letter.js";
 import type { NodeCore } from "../core/core.js";
 import type { Signer, SignTimer, SignTimers } from "../core/sign-timers.js";
 import { neighboursOf } from "../core/neighbours.js";
+import { publishBytes } from "../core/publishing.js";
 
 export class LifeSigns implements Signer {
   readonly #core: NodeCore;
@@ -42,7 +43,7 @@ export class LifeSigns implements Signer {
 
   showLife(ttlMs = 0): void {
     const core = this.#core;
-    if (this.#sign !== null) core.publishBytes(upSubject(core.options.transport, core.path), this.#sign, ttlMs);
+    if (this.#sign !== null) publishBytes(core, upSubject(core.options.transport, core.path), this.#sign, ttlMs);
   }
 
   #encodeSign(session: string): Uint8Array {

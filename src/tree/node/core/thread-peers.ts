@@ -1,0 +1,34 @@
+/**
+ * Tells whether a peer runs in this thread. Such a _local_ peer cannot die without us and loses no message, so its session
+ * needs no acknowledgements, and its silence is not judged. Peers are named by their boot ids.
+ */
+import { createDetector, type Detector } from "../../../../machines/node/failure-detector.js";
+import { nodesWithBoot } from "../../transport/thread-nodes.js";
+import type { NodeCore } from "./core.js";
+
+/** The detector of all links within a thread, by which nobody is judged. */
+export const UNJUDGED: Detector = createDetector(0, 0);
+
+/** Whether all that can be reached, but for ports that were lent, runs in this thread. */
+export function staysInThread(core: NodeCore): boolean {
+  return core.options.transport.locals !== undefined;
+}
+
+/** Whether that process is this very thread, and no message between us leaves it. */
+export function isInThread(core: NodeCore, boot: string): boolean {
+  return core.options.transport.locals?.has(boot) === true;
+}
+
+/** Whether the other node of a session within this thread still runs. */
+export function runsHere(core: NodeCore, boot: string): boolean {
+  return core.localSessions === null ? isInThread(core, boot) : localPeer(core, boot) !== undefined;
+}
+
+/** Whether that node runs, and listens to its parent in our `localSessions`. */
+export function listensLocally(core: NodeCore, boot: string): boolean {
+  return localPeer(core, boot)?.hasLocalSupervisor === true;
+}
+
+function localPeer(core: NodeCore, boot: string): NodeCore | undefined {
+  return nodesWithBoot(core, boot).findLast(({ localSessions }) => localSessions === core.localSessions);
+}
