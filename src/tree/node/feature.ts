@@ -4,8 +4,7 @@
  *
  * A feature is one object for all nodes, so an idle node pays nothing for it. It keeps its state with `perNode`.
  *
- * @example
- * ```ts
+ * ```text
  * const changes = perNode(() => ({ count: 0 }));
  * const COUNTER: NodeFeature<NodeParts> = {
  *   childChanged: (node) => void changes.need(node).count++,
