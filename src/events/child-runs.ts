@@ -129,7 +129,7 @@ export class ChildRuns {
 
   #update(run: ChildRun): void {
     const before = { status: run.status, reported: run.reported };
-    if (hasOwnState(run)) run.reported = run.link.reported?.value;
+    if (hasOwnState(run)) run.reported = run.link.reported;
     // The next news of a machine that has finished is its end.
     if (run.status !== null && run.link.hasFinished) return;
     run.status = run.status === "leaving" || isLeaving(run.link) ? "leaving" : "up";
@@ -139,7 +139,7 @@ export class ChildRuns {
   #end(run: ChildRun, status: "down" | "done"): void {
     this.#present.delete(run.id);
     if (run.status === null && status === "down") return;
-    if (hasOwnState(run)) run.reported = run.link.reported?.value;
+    if (hasOwnState(run)) run.reported = run.link.reported;
     run.status = status;
     this.#port.changed(run);
   }
@@ -152,7 +152,7 @@ function isChild(link: ChildLink): boolean {
 
 /** The link keeps the state of a predecessor until the run has reported. */
 function hasOwnState({ link, boot, restarts }: ChildRun): boolean {
-  return link.reported?.boot === boot && link.reported.restarts === restarts;
+  return link.keptState?.boot === boot && link.keptState.restarts === restarts;
 }
 
 function isReady(run: ChildRun): boolean {

@@ -79,7 +79,7 @@ export function childView(link: ChildLink, nowMs: number): ChildView {
     status: report === null ? null : toStatus(report),
     ageMs: report === null ? null : ageMs,
     pending: link.pending + (link.pool?.size ?? 0),
-    ...(link.reported?.value !== undefined && { reported: link.reported.value }),
+    ...(link.reported !== undefined && { reported: link.reported }),
   };
 }
 
