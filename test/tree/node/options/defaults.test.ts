@@ -30,7 +30,7 @@ describe.each([
   ["options/options.ts", "NodeOptions", NODE_DEFAULTS],
   ["options/child-options.ts", "ChildTemplate", CHILD_DEFAULTS],
   ["options/child-options.ts", "SupervisionOptions", SUPERVISION_DEFAULTS],
-  ["options/pool-options.ts", "PoolOptions", POOL_DEFAULTS],
+  ["../../pools/pool-options.ts", "PoolOptions", POOL_DEFAULTS],
 ] as const)("%s: %s", (file, holder, defaults) => {
   it.each(Object.entries(defaults))("%s", (option, value) => {
     const text = documented(file, holder, option);
