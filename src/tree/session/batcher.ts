@@ -13,7 +13,7 @@
  * the batch large, so 64 commands leave in one frame. The other 36 leave in a second frame after the loop.
  *
  * BAT1. Messages leave in the order in which they were added, and none waits for a timer.
- * BAT2. A batch leaves as one frame, unless `#countForFrame` has to cut it.
+ * BAT2. A batch leaves as one frame, unless `countForFrame` has to cut it.
  *
  * `Channel` extends this class, so that an idle link needs no second object.
  */
@@ -58,18 +58,18 @@ export abstract class Batcher {
     if (this.#batch === EMPTY) this.#batch = [message];
     else this.#batch.push(message);
 
-    if (this.#isBatchLarge) this.flush();
-    else if (!this.#isFlushScheduled) this.#scheduleFlush();
+    if (this.isBatchLarge) this.flush();
+    else if (!this.#isFlushScheduled) this.scheduleFlush();
   }
 
   /** Fast because: with one frame in each iteration, we and the peer would take turns to be idle (decision 29). */
-  get #isBatchLarge(): boolean {
+  private get isBatchLarge(): boolean {
     const { length } = this.#batch;
     if (length < LARGE_BATCH_MIN || !this.isPeerParallel) return false;
     return length >= Math.min(LARGE_BATCH_MAX, Math.floor(this.inFlight / 2));
   }
 
-  #scheduleFlush(): void {
+  private scheduleFlush(): void {
     this.#isFlushScheduled = true;
     const isQuiet = this.inFlight <= 1 && !this.hasOtherCalls;
     // `endOfJob` calls `flush` in a microtask, and `defer` calls back at the end of the iteration.
@@ -86,7 +86,7 @@ export abstract class Batcher {
   /** Writes the batch now. */
   flush(): void {
     this.#isFlushScheduled = false;
-    while (this.#batch.length > 0) this.writeFrame(this.#take(this.#countForFrame()));
+    while (this.#batch.length > 0) this.writeFrame(this.take(this.countForFrame()));
   }
 
   protected discardBatch(): void {
@@ -94,7 +94,7 @@ export abstract class Batcher {
   }
 
   /** Returns how many of the batch's first messages fit into one frame: at least one. */
-  #countForFrame(): number {
+  private countForFrame(): number {
     if (this.#batch.length === 1) return 1;
     const { frameBytesMax, bodyBytesMax } = this;
     const countMax = Math.min(this.#batch.length, FRAME_MESSAGES_MAX);
@@ -112,7 +112,7 @@ export abstract class Batcher {
   }
 
   /** Removes the batch's first messages, and returns them. */
-  #take(count: number): Message[] {
+  private take(count: number): Message[] {
     const batch = this.#batch;
     if (count < batch.length) return batch.splice(0, count);
     this.#batch = EMPTY;

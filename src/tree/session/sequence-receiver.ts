@@ -36,8 +36,8 @@ export class SequenceReceiver {
     const { seq } = message;
     const ahead = seq > 0 ? seq - this.receivedSeq : -seq - this.broadcastSeq;
     if (ahead < 1) return "duplicate";
-    if (ahead > 1) return this.#keep(message, ahead, link.heardAtMs);
-    this.#advanceTo(seq);
+    if (ahead > 1) return this.keep(message, ahead, link.heardAtMs);
+    this.advanceTo(seq);
     return "next";
   }
 
@@ -46,16 +46,16 @@ export class SequenceReceiver {
     if (this.#early === null) return undefined;
     const next = this.#early.take(seq + Math.sign(seq), link.heardAtMs);
     if (this.#early.isEmpty) this.#early = null;
-    if (next !== undefined) this.#advanceTo(next.seq);
+    if (next !== undefined) this.advanceTo(next.seq);
     return next;
   }
 
-  #keep(message: Received, ahead: number, nowMs: number): Receipt {
+  private keep(message: Received, ahead: number, nowMs: number): Receipt {
     this.#early ??= new EarlyMessages();
     return this.#early.keep(message, ahead, nowMs) ? "early" : "dropped";
   }
 
-  #advanceTo(seq: number): void {
+  private advanceTo(seq: number): void {
     if (seq > 0) this.receivedSeq = seq;
     else this.broadcastSeq = -seq;
   }

@@ -58,7 +58,7 @@ export class HeartbeatSender<Port extends HeartbeatSenderPort> {
 
   /** Sends a heartbeat in each direction in which nothing was sent for one interval. */
   sendDue(nowMs: number): void {
-    if (isDue(this.port.children.lastSentMs, this.childrenIntervalMs, nowMs)) this.#sendToChildren();
+    if (isDue(this.port.children.lastSentMs, this.childrenIntervalMs, nowMs)) this.sendToChildren();
     if (this.isParentDue(nowMs)) this.sendToParent();
   }
 
@@ -68,7 +68,7 @@ export class HeartbeatSender<Port extends HeartbeatSenderPort> {
     this.port.reporter.promiseMs = this.firstIntervalMs("parent");
   }
 
-  #sendToChildren(): void {
+  private sendToChildren(): void {
     this.childrenIntervalMs = this.nextIntervalMs("children", this.childrenIntervalMs);
     this.port.children.beat(Math.ceil(this.childrenIntervalMs));
   }

@@ -24,13 +24,13 @@ export class LocalHeartbeatSender extends HeartbeatSender<LocalHeartbeatSenderPo
   /** The longest interval that any of the node's peers can have. */
   get longestIntervalMs(): number {
     const { localIntervalMs, heartbeat } = this.port.core.options;
-    return this.#isParentLocal && this.port.children.areLocal ? localIntervalMs : heartbeat.maxMs;
+    return this.isParentLocal && this.port.children.areLocal ? localIntervalMs : heartbeat.maxMs;
   }
 
   /** Returns the interval to promise to a new child. One that is not local must not get the long interval. */
   intervalForNewChildMs(isLocal: boolean): number {
     const { minMs } = this.port.core.options.heartbeat;
-    return Math.ceil(!isLocal && this.#isChildrenIntervalLong ? minMs : this.childrenIntervalMs);
+    return Math.ceil(!isLocal && this.isChildrenIntervalLong ? minMs : this.childrenIntervalMs);
   }
 
   /** Ends the children's long interval, if they have it. Returns their interval. */
@@ -41,52 +41,52 @@ export class LocalHeartbeatSender extends HeartbeatSender<LocalHeartbeatSenderPo
 
   /** Like `sendDue` while the transport is disconnected: only a local parent gets its heartbeat. */
   sendDueInOutage(nowMs: number): void {
-    if (this.#isParentLocal && this.isParentDue(nowMs)) this.sendToParent();
+    if (this.isParentLocal && this.isParentDue(nowMs)) this.sendToParent();
   }
 
   protected override firstIntervalMs(to: Direction): number {
     const { core, children, reporter } = this.port;
     const { heartbeat, localIntervalMs, random } = core.options;
-    const isLong = to === "children" ? children.areLocal : this.#isParentLocal && !reporter.hasNews; // LH1
+    const isLong = to === "children" ? children.areLocal : this.isParentLocal && !reporter.hasNews; // LH1
     if (!isLong) return super.firstIntervalMs(to);
     // An earlier broadcast would be work for each of many children, and none of them needs it.
-    if (to === "children" && children.areMany && this.#isChildrenIntervalLong) return this.childrenIntervalMs;
+    if (to === "children" && children.areMany && this.isChildrenIntervalLong) return this.childrenIntervalMs;
     return Math.max(heartbeat.minMs, Math.ceil(localIntervalMs * random())); // LH2
   }
 
   protected override nextIntervalMs(to: Direction, intervalMs: number): number {
     const { core, children, reporter } = this.port;
-    const isLong = to === "children" ? children.areLocal : this.#isParentLocal && !reporter.isBusy; // LH1
+    const isLong = to === "children" ? children.areLocal : this.isParentLocal && !reporter.isBusy; // LH1
     return isLong ? core.options.localIntervalMs : super.nextIntervalMs(to, intervalMs);
   }
 
   /** Null while a heartbeat waits in the pacer, so that no second one becomes due. */
   protected override get parentLastSentMs(): number | null {
-    return this.#isWaitingInPacer && this.#isParentLocal ? null : super.parentLastSentMs;
+    return this.#isWaitingInPacer && this.isParentLocal ? null : super.parentLastSentMs;
   }
 
   protected override sendToParent(): void {
     const pacer = pacerOf(this.port.core.options.clock, "report");
-    if (!this.#isParentLocal || pacer.takeTurn()) return super.sendToParent();
+    if (!this.isParentLocal || pacer.takeTurn()) return super.sendToParent();
     this.#isWaitingInPacer = true; // LH3
-    pacer.enqueue(() => this.#sendAfterWaiting());
+    pacer.enqueue(() => this.sendAfterWaiting());
   }
 
-  #sendAfterWaiting(): void {
+  private sendAfterWaiting(): void {
     const { pulse } = this.port;
     this.#isWaitingInPacer = false;
-    if (!pulse.isRunning || !this.#isParentLocal) return;
+    if (!pulse.isRunning || !this.isParentLocal) return;
     super.sendToParent();
     pulse.schedule();
   }
 
   /** For a root, whether its transport stays in this thread. */
-  get #isParentLocal(): boolean {
+  private get isParentLocal(): boolean {
     const { core, uplink } = this.port;
     return uplink === null ? staysInThread(core) : uplink.isLocal;
   }
 
-  get #isChildrenIntervalLong(): boolean {
+  private get isChildrenIntervalLong(): boolean {
     return this.childrenIntervalMs > this.port.core.options.heartbeat.maxMs;
   }
 }
