@@ -26,6 +26,8 @@ export function localIntervalMs({ maxMs }: HeartbeatOptions): number {
   return LOCAL_FACTOR * maxMs;
 }
 
+// A _watcher_ is a program that waits for a node's end with `watchNode`. It hears heartbeats, or else _signs of life_.
+
 /** Heartbeats that are at least this far apart may be replaced by fewer signs of life. It is the default of `maxMs`. */
 export const SLOW_BEAT_MS = 2_000;
 /** A watcher believes a doubtful end notice after 5 s, unless a sign of life contradicts it. */

@@ -79,6 +79,8 @@ export interface NodeFeature<Node> {
   decided?(node: Node, link: ChildLink, decision: SupervisionDecision): void;
   /** A singleton starts here, because its former replica has lost its lease. */
   singletonTakenOver?(node: Node, id: string, formerReplica: string): void;
+  /** An answer has offered a faster way to this path, for which the feature may set `node.shortcuts`. */
+  shortcutOffered?(node: Node, path: string, call: RoutableCall, answer: Outcome): void;
 
   // What the core asks. The first feature with an answer decides.
 
@@ -92,8 +94,6 @@ export interface NodeFeature<Node> {
   handler?(node: Node, name: string): PreparedHandler | undefined;
   /** Returns the link, or the rejection, for a target below this node to which no child leads. */
   linkBesideChildren?(node: Node, target: string): ChildLink | Outcome | undefined;
-  /** An answer has offered a faster way to this path, for which the feature may set `node.shortcuts`. */
-  shortcutOffered?(node: Node, path: string, call: RoutableCall, answer: Outcome): void;
   /** Returns what checks the calls and requests of the node's children. */
   requestGate?(node: Node, port: GatePort): RequestGate | undefined;
   /** Whether this child's word about other parents must not count. */
