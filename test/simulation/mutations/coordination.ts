@@ -49,7 +49,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/session/sequence-receiver.ts",
-        find: "if (ahead > 1) return this.#keep(message, ahead, link.heardAtMs);",
+        find: "if (ahead > 1) return this.keep(message, ahead, link.heardAtMs);",
         replace: "",
       },
     ],
