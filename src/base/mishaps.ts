@@ -93,8 +93,8 @@ export const WARNING_NAME = "FractalTreeWarning";
 export function toError(thrown: unknown): Error {
   try {
     // Of any realm.
-    const isError = types.isNativeError(thrown) || thrown instanceof Error;
-    if (isError && typeof thrown.message === "string" && typeof thrown.stack === "string") return thrown;
+    const { message, stack } = isError(thrown) ? (thrown as Partial<Error>) : {};
+    if (typeof message === "string" && typeof stack === "string") return thrown as Error;
   } catch {
     // It throws when it is looked at.
   }

@@ -25,8 +25,7 @@ export const EVENTS: EventsFeature = {
   closing: (node) => postKeeper.of(node)?.close(),
 
   followsChildren: (node) => childRunsOf(node) !== undefined,
-  childChanged: (node, link) => childRunsOf(node)?.review(link),
-  childReported: (node, link) => childRunsOf(node)?.review(link),
+  childUpdated: (node, link) => childRunsOf(node)?.review(link),
   childRemoved: (node, link) => childRunsOf(node)?.removed(link),
   childFinished(node, link, result) {
     childRunsOf(node)?.finished(link, { output: propertyOf(decodeOrNull(new Uint8Array(result)), "output") });

@@ -67,9 +67,10 @@ export interface NodeFeature<Node> {
   keyReceived?(node: Node, key: { readonly secret: Uint8Array; readonly clock: PeerClock }): void;
   /** A neighbour's handshake says that its messages are being recorded. */
   neighbourRecords?(node: Node): void;
+  /** A child's link has a new state, status report or reported state. The user's listeners have not heard of it yet. */
+  childUpdated?(node: Node, link: ChildLink): void;
+  /** A child's link has a new state, and the user's listeners have heard of it. */
   childChanged?(node: Node, link: ChildLink): void;
-  /** A child has sent a status report, or its reported state. */
-  childReported?(node: Node, link: ChildLink): void;
   /** A child's farewell has brought a result. Its link is still open. */
   childFinished?(node: Node, link: ChildLink, result: Uint8Array): void;
   /** The session of a process has ended whose path a newer process has taken. */
