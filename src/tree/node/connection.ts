@@ -27,7 +27,6 @@ function connectionChanged(node: NodeParts, connected: boolean): void {
   if (node.uplink?.isLocal !== true || !node.children.areLocal) core.troubled();
   node.lease.connectionChanged();
   node.pulse.forgive(core.now());
-  for (const feature of node.features) feature.connectionChanged?.(node, { connected });
   if (connected && node.phase === "running") catchUp(node);
 }
 
@@ -42,6 +41,7 @@ function tell(node: NodeParts, connected: boolean): void {
   const isClosed = owner === null;
   if (connected) logReconnection(node.core);
   else if (!isClosed) logDisconnection(node.core);
+  for (const feature of node.features) feature.connectionChanged?.(node, { connected });
   emitter.emit("transport.changed", { connected });
 }
 
