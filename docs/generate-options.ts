@@ -40,7 +40,7 @@ const SHARED: Topic = {
 };
 
 const TOPICS: readonly Topic[] = [
-  { title: "Applications", files: /^src\/(app\/|tree\/node\/signals)/, explained: "AppOptions AppParts" },
+  { title: "Applications", files: /^src\/(app\/|nodes\/signals)/, explained: "AppOptions AppParts" },
   {
     title: "Durable actors",
     files: /^src\/actors\//,
@@ -78,7 +78,7 @@ const TOPICS: readonly Topic[] = [
   },
   {
     title: "Nodes, calls and supervision",
-    files: /\/(node|pools|supervision|watch)\//,
+    files: /\/(node|node-api|nodes|machine-nodes|inspection|processes|pools|supervision)\//,
     linked: "NodeOptions CallRetryOptions SupervisionOptions ChildTemplate PoolOptions MachineOptions",
   },
   { title: "Workstreams", files: /\/workstreams\// },

@@ -14,6 +14,7 @@ import type { Node, StopOptions } from "../node-api/node.js";
 import { type HttpServer, ServerCloser } from "./server-closer.js";
 import { closesOwnSockets } from "../node-api/own-sockets.js";
 import { replicaContextOf } from "../node-api/replica-context.js";
+import { dismissedNodes } from "../tree/node/core/stop-cause.js";
 
 /** Such as SIGTERM; a type of our own, since `NodeJS.Signals` is there only with `@types/node`. */
 export type SignalName = `SIG${string}`;
@@ -122,7 +123,8 @@ export function listenForSignals(
     deferred = signals.filter((signal) => process.listenerCount(signal) === 1);
     if (isUndone || closer === undefined) return off();
     // A deploy signals the old process soon after the handover, so listen until the requests are answered.
-    if (coreOf(nodeOf(node))?.owner?.ending.isDismissed === true) await closer.destroy(beforeTimeoutMs);
+    const core = coreOf(nodeOf(node));
+    if (core !== undefined && dismissedNodes.has(core)) await closer.destroy(beforeTimeoutMs);
     else void closer.destroy();
     off();
   };

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, get, type IncomingMessage, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { type Node, type NodeFactory, stopOnSignals } from "../../src/index.js";
+import { createNode, memoryTransport, type Node, type NodeFactory, stopOnSignals } from "../../src/index.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { SPARE_SIGNAL } from "../support/platform.js";
 import { runProgram } from "../processes/processes.js";
@@ -50,6 +50,18 @@ test.for([
   expect(server.listening).toBe(false);
   expect(await answerAfter(delayMs)).toBe(outcome);
   await expect.poll(() => process.listenerCount(SPARE_SIGNAL)).toBe(0);
+});
+
+test("a request keeps its time if the transport closes while the node is shut down", async () => {
+  const world = new World();
+  const transport = memoryTransport({ clock: world.clock });
+  const shop = createNode({ path: "shop", transport, clock: world.clock });
+  const orders = createNode({ path: "shop.orders", transport, clock: world.clock });
+  orders.onStop("transport", () => transport.close());
+  await world.up(shop, orders);
+  const { answerAfter } = await serveRequest(orders);
+  await world.settle(Promise.all([shop.shutdownTree(), orders.ended]));
+  expect(await answerAfter(2_000)).toBe(200);
 });
 
 test("a supervised child's request does not hold up its supervisor", async () => {

@@ -25,8 +25,9 @@ import type { RestoreOptions } from "./restore.js";
  * ```
  */
 export async function backupLog(name: string, options: BackupOptions): Promise<BackupInfo> {
+  const given = copyOf(options);
   const loaded = await import("./backup.js");
-  return await loaded.backupLog(name, options);
+  return await loaded.backupLog(name, given);
 }
 
 /**
@@ -35,8 +36,9 @@ export async function backupLog(name: string, options: BackupOptions): Promise<B
  * @throws RequestRefusedError with the reason `BACKUP_DAMAGED`, `BACKUP_TOO_NEW` or `BACKUP_UNREADABLE`
  */
 export async function verifyBackup(file: string, options: ProgressOptions = {}): Promise<BackupInfo> {
+  const given = copyOf(options);
   const loaded = await import("./file.js");
-  return await loaded.verifyBackup(file, options);
+  return await loaded.verifyBackup(file, given);
 }
 
 /**
@@ -60,8 +62,9 @@ export async function verifyBackup(file: string, options: ProgressOptions = {}):
  * ```
  */
 export async function restoreLog(file: string, options: RestoreOptions): Promise<BackupInfo> {
+  const given = copyOf(options);
   const loaded = await import("./restore.js");
-  return await loaded.restoreLog(file, options);
+  return await loaded.restoreLog(file, given);
 }
 
 /**
@@ -77,6 +80,15 @@ export async function restoreLog(file: string, options: RestoreOptions): Promise
  * ```
  */
 export async function restoreLogs(files: readonly string[], options: RestoreLogsOptions): Promise<BackupInfo[]> {
+  const paths = Array.isArray(files) ? [...files] : files;
+  const given = copyOf(options);
   const loaded = await import("./restore-logs.js");
-  return await loaded.restoreLogs(files, options);
+  return await loaded.restoreLogs(paths, given);
+}
+
+/** The caller may change its options while the code loads. Anything but a plain object is left to the validation. */
+function copyOf<Options>(options: Options): Options {
+  const isPlain =
+    typeof options === "object" && options !== null && Object.getPrototypeOf(options) === Object.prototype;
+  return isPlain ? { ...options } : options;
 }

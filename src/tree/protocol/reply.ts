@@ -3,7 +3,7 @@
  * goes there. A _refusal_ is a reply that says why no answer will come. Durable actors store all three.
  *
  * A `replyTo` is `ask:ID:PATH` for a node's machine and for plain code, `ask:ID:PATH:KIND/ID` for a live actor on that node,
- * and `ask:ID::KIND/ID` for a durable actor. The id cannot be guessed, so it is the only permission that a reply needs.
+ * and `ask:ID::KIND/ID` for a durable actor. The id must be unguessable, because it is the only permission that a reply needs.
  *
  * A node that drops a post with the header `ft-ask` sends a refusal. Replies travel in posts with `ft-reply`, in order
  * with their sender's other posts for that path. No node forbids such a post, unless it also has `ft-dropped`,

@@ -56,7 +56,7 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/node/children/strangers.ts",
-        find: "if (core.owner?.distrusts(id) === true) return",
+        find: "if (core.owner?.distrusts(id) !== false) return",
         replace: "if (false) return",
       },
     ],
@@ -68,7 +68,7 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/node/children/admission.ts",
-        find: " && this.#core.owner?.distrusts(id) !== true",
+        find: " && this.#core.owner?.distrusts(id) === false",
         replace: "",
       },
     ],
