@@ -103,8 +103,9 @@ async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSig
     const isInvalid = codeOf(error) === "INVALID_OPTION";
     const why = isInvalid ? "its schema has rejected its value" : textOf(error);
     const loss = { target: `the run ${id}`, type: `the committed signal ${name}`, count: 1, why };
-    const fields = { event: "workflows.signalDropped", runId: id, signal: name };
-    if (core !== undefined) countLoss(core, loss, isInvalid ? { ...fields, issues: textOf(error) } : fields);
+    const issues = isInvalid ? { issues: textOf(error) } : {};
+    if (core !== undefined)
+      countLoss(core, loss, { event: "workflows.signalDropped", runId: id, signal: name, ...issues });
   }
 }
 

@@ -5,11 +5,8 @@ import { actorKind, actors, memoryActors } from "../../../src/actors.js";
 import { liveActors } from "../../../src/actors/live/live.js";
 import { liveKind, sendToActor } from "../../../src/app.js";
 import { type Clock, createNode, machineAt, type Node, sendToNode, type StartContext } from "../../../src/index.js";
-import type { NodeCore } from "../../../src/tree/node/core/core.js";
-import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
 import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
-import { expectReplicas } from "../../../src/coordination/replicas/root-succession.js";
 
 const stage = new Stage({ payloads: true });
 const MARKUP = "<img src=x onerror=alert(1)>";
@@ -69,8 +66,6 @@ async function crashOven(): Promise<void> {
 }
 
 beforeAll(async () => {
-  // Otherwise the root lists no live actors for a part of its patient `deadMs`.
-  expectReplicas(coreOf(stage.node("shop")) as NodeCore, []);
   const children = Object.entries({ waiter, kitchen, oven }).map(([id, machine]) => ({ id, machine }));
   const supervision = { childIntensity: 1, cooldownMs: 600_000, backoff: { baseMs: 20 } };
   const bar = await startSupervisor("bar", { children, supervision, revealPayloads: true });

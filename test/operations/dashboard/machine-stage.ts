@@ -6,7 +6,7 @@ import { connectNats } from "../../../src/nats.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { PATIENT } from "./shop.js";
-import type { Stage } from "./stage.js";
+import { expectNoReplicas, type Stage } from "./stage.js";
 
 /** Opens the dashboard of a root named `farm`, as ada, who may see and do everything. */
 export async function showFarm(
@@ -18,6 +18,7 @@ export async function showFarm(
   const root = createNode({ ...PATIENT, path: "farm", transport, logger: "silent", ...options });
   onTestFinished(() => root.stop());
   await root.start();
+  expectNoReplicas(root);
   await root.until("SYNCHRONIZED");
   const rights = { allowActions: true, payloads: true, authorize: () => ({ who: "ada" }) };
   const server = await dashboard(root, { ...rights, timeoutMs: PATIENCE_MS }).listen();

@@ -5,12 +5,9 @@ import { dashboard } from "../../../src/dashboard.js";
 import { createNode, machineAt, memoryTransport, type Node, sendToNode } from "../../../src/index.js";
 import { byActivity } from "../../../src/operations/observe/machine-sequence/activity.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
-import type { NodeCore } from "../../../src/tree/node/core/core.js";
-import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { PATIENT } from "./shop.js";
-import { Stage } from "./stage.js";
-import { expectReplicas } from "../../../src/coordination/replicas/root-succession.js";
+import { expectNoReplicas, Stage } from "./stage.js";
 
 const stage = new Stage();
 const DIAGRAM = "Sequence diagram";
@@ -25,8 +22,7 @@ async function startFarm(children: ReturnType<typeof numbered>): Promise<Node> {
   const farm = createNode({ ...QUIET, path: "farm", transport: memoryTransport(), children, logger: "silent" });
   onTestFinished(() => farm.stop());
   await farm.start();
-  // Otherwise the root lists no live actors for a part of its patient `deadMs`.
-  expectReplicas(coreOf(farm) as NodeCore, []);
+  expectNoReplicas(farm);
   await farm.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   return farm;
 }

@@ -10,6 +10,9 @@ import { startChromium } from "../../support/chromium.js";
 import { type NatsServer, startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { PATIENT, startShop } from "./shop.js";
+import { expectReplicas } from "../../../src/coordination/replicas/root-succession.js";
+import { coreOf } from "../../../src/tree/node/core/endpoint-core.js";
+import type { NodeCore } from "../../../src/tree/node/core/core.js";
 
 const BASE = "/a/b";
 export const TOKEN = "a-token-for-the-tests";
@@ -20,6 +23,11 @@ export const SCREENSHOTS = process.env["SCREENSHOTS"];
 /** The headings of the tables that are wider than their room. */
 const CUT_OFF = `[...document.querySelectorAll("main, .scrolls:has(> table), [role=treegrid]")]
   .filter((part) => part.scrollWidth > part.clientWidth + 1).map((part) => part.innerText.split("\\n")[0])`;
+
+/** Otherwise a root lists no live actors for a part of its patient `deadMs`. */
+export function expectNoReplicas(root: Node): void {
+  expectReplicas(coreOf(root) as NodeCore, []);
+}
 
 export class Stage {
   server!: NatsServer;
@@ -107,6 +115,7 @@ export class Stage {
     this.#ends.push(() => transport.close());
     this.node = await startShop(transport);
     this.#ends.push(() => this.node("shop").stop());
+    expectNoReplicas(this.node("shop"));
     this.client = createClient({ ...PATIENT, root: "shop", name: "dashboard", transport });
     this.#ends.push(async () => this.client[Symbol.asyncDispose]());
     await this.client.ready({ timeoutMs: PATIENCE_MS });

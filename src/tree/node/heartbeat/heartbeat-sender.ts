@@ -12,8 +12,8 @@
  * Example, with `minMs` 400 and without jitter: an idle node sends heartbeats at 400, 900 and 1,525 ms. If it sends a
  * result to its parent at 800 ms, the parent's second heartbeat moves from 900 to 1,300 ms.
  *
- * HS1. An interval counts from the last frame of any kind. So a busy link has no heartbeats, and no burst follows a stall.
- * HS2. An interval starts at `minMs`, and grows with each heartbeat up to `maxMs`.
+ * HZ1. An interval counts from the last frame of any kind. So a busy link has no heartbeats, and no burst follows a stall.
+ * HZ2. An interval starts at `minMs`, and grows with each heartbeat up to `maxMs`.
  *
  * `LocalHeartbeatSender` overrides the protected members for peers in the node's own thread.
  */
@@ -89,18 +89,18 @@ export class HeartbeatSender<Port extends HeartbeatSenderPort> {
   }
 
   protected firstIntervalMs(_to: Direction): number {
-    return this.port.core.options.heartbeat.minMs; // HS2
+    return this.port.core.options.heartbeat.minMs; // HZ2
   }
 
   protected nextIntervalMs(_to: Direction, intervalMs: number): number {
-    return growInterval(intervalMs, this.port.core.options.heartbeat); // HS2
+    return growInterval(intervalMs, this.port.core.options.heartbeat); // HZ2
   }
 }
 
 function endOfInterval(lastSentMs: number | null, intervalMs: number, random: number): number {
-  return lastSentMs === null ? Infinity : lastSentMs + jitteredMs(intervalMs, random); // HS1
+  return lastSentMs === null ? Infinity : lastSentMs + jitteredMs(intervalMs, random); // HZ1
 }
 
 function isDue(lastSentMs: number | null, intervalMs: number, nowMs: number): boolean {
-  return lastSentMs !== null && nowMs >= lastSentMs + Math.floor(intervalMs * DUE_FRACTION); // HS1
+  return lastSentMs !== null && nowMs >= lastSentMs + Math.floor(intervalMs * DUE_FRACTION); // HZ1
 }

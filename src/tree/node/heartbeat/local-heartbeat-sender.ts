@@ -4,10 +4,10 @@
  *
  * Every node has this sender. For its other peers, the rules of `HeartbeatSender` apply unchanged.
  *
- * LH1. The interval is the long `localIntervalMs` for children that are all local, and for a local parent while the node
+ * LZ1. The interval is the long `localIntervalMs` for children that are all local, and for a local parent while the node
  *      has nothing to report.
- * LH2. The first such interval is a random part of that, so nodes that start together do not send together ever after.
- * LH3. A heartbeat for a local parent may wait in the thread's `Pacer`, behind those of other nodes.
+ * LZ2. The first such interval is a random part of that, so nodes that start together do not send together ever after.
+ * LZ3. A heartbeat for a local parent may wait in the thread's `Pacer`, behind those of other nodes.
  */
 import { pacerOf } from "../../../base/time/pacer.js";
 import { type Direction, HeartbeatSender, type HeartbeatSenderPort } from "./heartbeat-sender.js";
@@ -47,16 +47,16 @@ export class LocalHeartbeatSender extends HeartbeatSender<LocalHeartbeatSenderPo
   protected override firstIntervalMs(to: Direction): number {
     const { core, children, reporter } = this.port;
     const { heartbeat, localIntervalMs, random } = core.options;
-    const isLong = to === "children" ? children.areLocal : this.isParentLocal && !reporter.hasNews; // LH1
+    const isLong = to === "children" ? children.areLocal : this.isParentLocal && !reporter.hasNews; // LZ1
     if (!isLong) return super.firstIntervalMs(to);
     // An earlier broadcast would be work for each of many children, and none of them needs it.
     if (to === "children" && children.areMany && this.isChildrenIntervalLong) return this.childrenIntervalMs;
-    return Math.max(heartbeat.minMs, Math.ceil(localIntervalMs * random())); // LH2
+    return Math.max(heartbeat.minMs, Math.ceil(localIntervalMs * random())); // LZ2
   }
 
   protected override nextIntervalMs(to: Direction, intervalMs: number): number {
     const { core, children, reporter } = this.port;
-    const isLong = to === "children" ? children.areLocal : this.isParentLocal && !reporter.isBusy; // LH1
+    const isLong = to === "children" ? children.areLocal : this.isParentLocal && !reporter.isBusy; // LZ1
     return isLong ? core.options.localIntervalMs : super.nextIntervalMs(to, intervalMs);
   }
 
@@ -68,7 +68,7 @@ export class LocalHeartbeatSender extends HeartbeatSender<LocalHeartbeatSenderPo
   protected override sendToParent(): void {
     const pacer = pacerOf(this.port.core.options.clock, "report");
     if (!this.isParentLocal || pacer.takeTurn()) return super.sendToParent();
-    this.#isWaitingInPacer = true; // LH3
+    this.#isWaitingInPacer = true; // LZ3
     pacer.enqueue(() => this.sendAfterWaiting());
   }
 
