@@ -47,8 +47,10 @@ test("a hold outlasts a restart and an outage, and the root learns what happened
   await a.call("shop.a", nodeOperations.hold, { by: "bob" });
   await server.restart();
 
-  const story = async () => (await cli.call("shop", nodeOperations.incidents, {})).map(({ kind, by }) => by || kind);
-  await expect.poll(story).toEqual(expect.arrayContaining(["ada", "restart", "recovery", "outage", "bob"]));
+  const story = async () =>
+    (await cli.call("shop", nodeOperations.incidents, {})).map(({ kind, by }) => `${kind} ${by}`.trim());
+  const expected = ["action ada", "restart ada", "recovery", "outage", "action bob"];
+  await expect.poll(story).toEqual(expect.arrayContaining(expected));
   await expect
     .poll(() => cli.call("shop.a.x", nodeOperations.detail, undefined))
     .toMatchObject({ totals: { queued: 1 } });

@@ -7,6 +7,7 @@ import { ROOT, runAsUser, temporaryFolder } from "./user-shell.js";
 const LIBRARY = `
 import { createMachine } from "xstate";
 import { machineAt, type Node, sendToNode } from "fractal-tree";
+import type {} from "fractal-tree/actors";
 import { actorKind, type App, liveKind } from "fractal-tree/app";
 import type { TestApp } from "fractal-tree/testing";
 
@@ -27,6 +28,7 @@ export const fake: Omit<TestApp, keyof App> = { nowMs: 0, writes: [], pass: asyn
 const ASKING_LIBRARY = `
 import { setup } from "xstate";
 import { ask, type MachineAddress, machineAt, type Node, reply, type ReplyTo } from "fractal-tree";
+import type {} from "fractal-tree/actors";
 import { actorKind, type App, liveKind } from "fractal-tree/app";
 
 declare const node: Node;

@@ -74,6 +74,8 @@ it.each([
   await eventually(() => expect(starts).toBe(1));
   await app.actors.of(order).create("new");
   await app.actors.of(order).send("new", { type: "ping" });
+  // An invocation may start in a later event-loop iteration than its actor's step.
+  if (!isAlone) await eventually(() => expect(starts).toBeGreaterThan(1));
   expect(starts).toBe(isAlone ? 1 : 2);
 });
 

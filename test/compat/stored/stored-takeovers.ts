@@ -16,7 +16,7 @@ const NO_ELECTION = { failoverMs: 600_000 };
 
 async function forkReplica(storage: string, canBeRoot: boolean): Promise<ChildProcess & Disposable> {
   const options = JSON.stringify({ storage, canBeRoot, failoverMs: FAILOVER_MS });
-  const child = fork(new URL("doomed-replica.mjs", import.meta.url), [options], { execArgv: [] });
+  const child = fork(new URL("../doomed-replica.mjs", import.meta.url), [options], { execArgv: [] });
   await once(child, "message");
   return Object.assign(child, { [Symbol.dispose]: () => void child.kill("SIGKILL") });
 }

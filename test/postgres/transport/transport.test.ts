@@ -25,7 +25,7 @@ interface Samples {
 
 /** What the release that introduced a format sends in the tree `shop`. It must never change. */
 const samplesOf = (format: number): Samples =>
-  JSON.parse(readFileSync(join(import.meta.dirname, "frozen", `packets-format-${format}.json`), "utf8")) as Samples;
+  JSON.parse(readFileSync(join(import.meta.dirname, "../frozen", `packets-format-${format}.json`), "utf8")) as Samples;
 const [UNSEALED, FROZEN] = [samplesOf(1), samplesOf(2)];
 const { secret } = FROZEN;
 const KEYS = new TreeKeys(secret, "ft", "shop");

@@ -10,15 +10,39 @@ import type { Channel, ChannelPort } from "../../session/channel.js";
 import type { FrameLetter } from "../../session/frame-letter.js";
 import { unackedMaxOf } from "../../session/unacked-max.js";
 import { deathEvidenceOf } from "../core/death-evidence.js";
-import type { ChildLink } from "./child-link.js";
-import { DelayedStop } from "./delayed-stop.js";
+import { DelayedStop, type StoppingLink } from "./delayed-stop.js";
 import type { Offer } from "./offer.js";
 import type { Refill, RefilledChild } from "./refill.js";
 import { type Outlet, outletOf, publishFrame } from "../core/publishing.js";
 import { UNJUDGED } from "../core/thread-peers.js";
+import type { NodeCore } from "../core/core.js";
+import type { RepeatHolds } from "./repeat-holds.js";
+
+/** The part of a `ChildLink`, and of its parent, that a session uses. */
+interface SessionLink extends StoppingLink {
+  readonly id: string;
+  readonly path: string;
+  readonly clock: Clock;
+  readonly isFull: boolean;
+  readonly pending: number;
+  readonly observer: { readonly hintSubject: string } | null;
+  readonly parent: {
+    readonly core: NodeCore;
+    readonly broadcaster: {
+      awaitAck(channel: Channel, atMs: number): void;
+      bytesAfter(seq: number): number;
+      readonly holds: RepeatHolds;
+    };
+    deliver(link: SessionLink, message: Message | UnknownMessage): void;
+    requestCredit(link: SessionLink): number;
+  };
+  send(message: Message): void;
+  noteAcknowledged(credit: number): void;
+  overrun(): void;
+}
 
 export class ChildSession implements ChannelPort, RefilledChild {
-  readonly #link: ChildLink;
+  readonly #link: SessionLink;
   /** The child runs in our thread: it cannot die without us. */
   readonly isLocal: boolean;
   readonly outlet: Outlet;
@@ -37,7 +61,7 @@ export class ChildSession implements ChannelPort, RefilledChild {
   /** Set once a stop has met a full link. */
   #delayedStop: DelayedStop | null = null;
 
-  constructor(link: ChildLink, offer: Offer) {
+  constructor(link: SessionLink, offer: Offer) {
     const { core } = link.parent;
     this.#link = link;
     this.isLocal = offer.isLocal;
