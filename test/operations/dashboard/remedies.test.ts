@@ -19,6 +19,9 @@ const review = workflow("review", operation<void, void>())
 const order = workflow("order", operation<void, void>()).step("child", review).build();
 const plain = actorKind("plain", createMachine({}));
 const audited = actorKind("audited", createMachine({}), { history: {} });
+const parcel = actorKind("parcel", createMachine({ context: ({ input }) => input as { zip: string } }), {
+  index: ({ context }) => ({ zip: context.zip }),
+});
 let app: App;
 
 function fail(): never {
@@ -31,7 +34,7 @@ beforeEach(async () => {
     storage: "memory",
     logger: "silent",
     shutdownTimeoutMs: 1_000,
-    actors: [plain, audited],
+    actors: [plain, audited, parcel],
     tasks: { fax: fail },
     schedules: { report: { cron: "0 6 1 1 *", task: { type: "fax" } } },
     workflows: { definitions: [order], executors: { fail, pay: () => {}, hang: () => new Promise(() => {}) } },
@@ -41,8 +44,8 @@ beforeEach(async () => {
 afterEach(() => app.stop());
 
 /** Opens a new dashboard, which has kept no answer from before the problem. */
-async function show(): Promise<void> {
-  const server = await dashboard(app.node, { allowActions: true, timeoutMs: PATIENCE_MS }).listen();
+async function show({ payloads = false } = {}): Promise<void> {
+  const server = await dashboard(app.node, { allowActions: true, payloads, timeoutMs: PATIENCE_MS }).listen();
   onTestFinished(() => server.close());
   stage.url = server.url.replace(/#.*/, "");
   await stage.page.goto(server.url);
@@ -170,6 +173,15 @@ test("a resumed schedule's next tick is in local time", async () => {
   await follow("1 paused schedule");
   await begin("Resume");
   expect(await stage.confirm()).toMatch(/its next tick is at \w{3} \d\d (\d{4} )?\d\d:\d\d:00/);
+});
+
+test("an index search finds digits that are stored as text", async () => {
+  await show({ payloads: true });
+  await app.actors.of(parcel).create("near", { zip: "20017" });
+  await app.actors.of(parcel).create("distant", { zip: "90210" });
+  await stage.open("actors/parcel?index=zip%3D20017");
+  await stage.sees("near");
+  expect(await stage.page.locator("main").innerText()).not.toContain("distant");
 });
 
 test("only a kind with a history offers it", async () => {
