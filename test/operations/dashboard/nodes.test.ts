@@ -124,7 +124,7 @@ test("actions take effect, and stand among the incidents with who took them", as
   }
   expect(stage.node("shop.orders.us-1").boot).not.toBe(before.boot);
   await stage.open("incidents");
-  await stage.sees(/Action\s+shop\.orders\.us-1\s.*moving its database.*\sada/);
+  await stage.sees(/Action\s+shop\.orders\.us-1\s+.*moving its database.*\s+ada/);
   await stage.look("incidents");
   await stage.open("incidents?path=shop.catalog&q=corrupt");
   await stage.sees(/^(?!.*shop\.orders).*corrupt/s);
