@@ -34,7 +34,7 @@ function compactLine(line, kept, segments) {
   return compacted;
 }
 
-/** Takes a file's code and the `mappings` of its source map, and returns both anew. */
+/** Takes a file's code and the `mappings` of its source map, and returns both compacted. */
 export function compactCode(code, mappings) {
   const kept = keptCharacters(code);
   const segments = decode(mappings);

@@ -1,7 +1,7 @@
 /** The present time by the clock of the dashboard's server. With a browser's wrong clock, every age on the page would be wrong. */
 import { signal } from "@preact/signals";
 
-/** The header `Date` has whole seconds, and may have been under way for a while. */
+/** The header `Date` has whole seconds, and may have been in flight for a while. */
 const TOLERANCE_MS = 5_000;
 
 const leadMs = signal(0);
