@@ -3,7 +3,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, normalize } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, expect, it } from "vitest";
-import { SAMPLED, selectQuick } from "../support/suites.js";
+import { readDurations } from "../support/durations.js";
+import { BUDGET_SECONDS, GATE, QUICK, SAMPLED, selectQuick } from "../support/suites.js";
 import { ROOT } from "./user-shell.js";
 
 /** For each mode of vitest, the files that lead from the workflow to it, each with the command that it must contain. */
@@ -54,26 +55,39 @@ it("no file runs twice on the same servers and libraries, unless the gate only s
   expect(repeated.toSorted()).toEqual(SAMPLED.map((file) => join(ROOT, file)).toSorted());
 });
 
-it("the quick suite has the quick files, the new ones, and the quickest of each group", () => {
-  const durations = { quick: 0.5, slow: 20, slower: 30, slowest: 40 };
+it("the quick suite has the quickest file of each group, the new files, and what else fits its budget", () => {
+  const durations = { quick: 0.5, medium: 5, slow: 20, slower: 30, slowest: 40 };
   const groups = [
     ["quick", "slow"],
     ["slowest", "slower", "of another suite"],
   ];
-  expect(selectQuick([...Object.keys(durations), "new"], durations, groups)).toEqual(["quick", "slower", "new"]);
+  const within = (seconds: number) => selectQuick([...Object.keys(durations), "new"], durations, groups, seconds);
+  expect(within(0)).toEqual(["quick", "slower", "new"]);
+  expect(within(55)).toEqual(["quick", "medium", "slower", "new"]);
+  expect(within(56)).toEqual(["quick", "medium", "slow", "slower", "new"]);
 });
 
-it("the quick suite has every test of users' machines, and less of the peripheral folders", () => {
+it("the quick suite prefers the tree and users' machines to quicker files of other folders", () => {
   const durations = {
-    "test/machine-nodes/slow.test.ts": 20,
+    "test/machine-nodes/medium.test.ts": 2,
+    "test/tree/node/medium.test.ts": 2,
     "test/tree/node/slow.test.ts": 20,
-    "test/tree/node/medium.test.ts": 0.8,
-    "test/cli/medium.test.ts": 0.8,
-    "test/cli/quick.test.ts": 0.4,
+    "test/cli/medium.test.ts": 1,
+    "test/cli/quick.test.ts": 0.1,
   };
-  expect(selectQuick(Object.keys(durations), durations, [])).toEqual([
-    "test/machine-nodes/slow.test.ts",
+  expect(selectQuick(Object.keys(durations), durations, [], 5)).toEqual([
+    "test/machine-nodes/medium.test.ts",
     "test/tree/node/medium.test.ts",
     "test/cli/quick.test.ts",
   ]);
+});
+
+it("`npm test` keeps its budget", () => {
+  const durations = readDurations();
+  expect(QUICK.reduce((sum, file) => sum + (durations[file] ?? 0), 0)).toBeLessThan(BUDGET_SECONDS + 0.01);
+});
+
+it.for(["test/tree/", "test/machine-nodes/"])("`npm test` runs most files of %s", (folder) => {
+  const countIn = (files: string[]) => files.filter((file) => file.startsWith(folder)).length;
+  expect(countIn(QUICK)).toBeGreaterThan(countIn(GATE) / 2);
 });

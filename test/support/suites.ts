@@ -2,6 +2,7 @@
  * Which suite each test file belongs to. The lists here name files by their kind. All other files belong to the gate, and
  * their folders and measured durations decide which of them `npm test` runs.
  */
+import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { globSync } from "tinyglobby";
 import { type Durations, readDurations } from "./durations.js";
@@ -120,35 +121,50 @@ export const IN_VIRTUAL_TIME = without(ALL, WITH_PROCESSES, END_TO_END, MUTATION
 /** The files that `.ci/run` runs. */
 export const GATE = without(ALL, RELEASE, MUTATIONS);
 
-/** A file that takes at most this long is quick. */
-const QUICK_SECONDS = 1;
+/**
+ * The most that the durations of the files of `npm test` may add up to. Two cores run four files at once, so this takes
+ * about 80 s with the start-up.
+ */
+export const BUDGET_SECONDS = 240;
 
-/** Users' machines are the library's main use, so `npm test` runs all their tests, however slow. */
-const CENTRAL = /^test\/machine-nodes\//;
+/** The tree and users' machines are the library's main use. Their files compete as if they were this many times as quick. */
+const CENTRAL = /^test\/(?:tree|machine-nodes|machines)\//;
+const CENTRAL_ADVANTAGE = 8;
 
-/** The folders that make room for the central tests, by a lower limit. */
-const PERIPHERAL = /^test\/(?:cli|compat|coordination|log|operations|postgres|root|workflows|workstreams)\//;
-const PERIPHERAL_QUICK_SECONDS = 0.5;
-
-function isQuick(file: string, seconds: number): boolean {
-  return CENTRAL.test(file) || seconds <= (PERIPHERAL.test(file) ? PERIPHERAL_QUICK_SECONDS : QUICK_SECONDS);
-}
-
-/** `npm test` has a file of each group, however slow: each folder of `test`, each machine's graph, and each real program. */
+/**
+ * `npm test` has a file of each group, however slow: each folder of `test`, each folder of the tree's tests, each machine's
+ * graph, the main tests of users' machines, and each real program.
+ */
 const COVERED = [
   ...new Set(GATE.map((file) => `test/${file.split("/")[1]}/**/*.test.ts`)),
+  ...new Set(GATE.filter((file) => CENTRAL.test(file)).map((file) => `${posix.dirname(file)}/*.test.ts`)),
   ...GATE.filter((file) => /^test\/(?:machines|tree)\/.*-paths\.test\.ts$/.test(file)),
+  "test/machine-nodes/machine-node.test.ts",
+  "test/machine-nodes/events.test.ts",
+  "test/machine-nodes/node-children.test.ts",
   "test/nats/{path-calls,pools,tasks}.test.ts",
   "test/postgres/{actor-state,log,tasks-in-sql,workflows}.test.ts",
   "test/operations/dashboard/{application,operating,singletons}.test.ts",
 ].map((pattern) => files([pattern]));
 
-/** Selects the files that are central, quick or not measured yet, and the quickest file of each group. */
-export function selectQuick(candidates: string[], durations: Durations, groups: string[][]): string[] {
+/** Selects the quickest file of each group, and then the quickest others that fit the budget. A new file costs nothing. */
+export function selectQuick(
+  candidates: string[],
+  durations: Durations,
+  groups: string[][],
+  budgetSeconds = BUDGET_SECONDS,
+): string[] {
   const secondsOf = (file: string): number => durations[file] ?? 0;
-  const quickestFirst = candidates.toSorted((a, b) => secondsOf(a) - secondsOf(b));
-  const representatives = new Set(groups.map((group) => quickestFirst.find((file) => group.includes(file))));
-  return candidates.filter((file) => isQuick(file, secondsOf(file)) || representatives.has(file));
+  const rankOf = (file: string): number => secondsOf(file) / (CENTRAL.test(file) ? CENTRAL_ADVANTAGE : 1);
+  const ranked = candidates.toSorted((a, b) => rankOf(a) - rankOf(b));
+  const selected = new Set(groups.flatMap((group) => ranked.find((file) => group.includes(file)) ?? []));
+  let leftSeconds = [...selected].reduce((left, file) => left - secondsOf(file), budgetSeconds);
+  for (const file of without(ranked, [...selected])) {
+    if (secondsOf(file) > Math.max(leftSeconds, 0)) continue;
+    selected.add(file);
+    leftSeconds -= secondsOf(file);
+  }
+  return candidates.filter((file) => selected.has(file));
 }
 
 /** The files that `npm test` runs. `npm run test:slow` runs the rest of the gate. */
