@@ -115,11 +115,7 @@ export function isThrownData(thrown: unknown): thrown is object {
   if (typeof thrown !== "object" || thrown === null) return false;
   const message = propertyOf(thrown, "message");
   if (typeof message === "string" && message !== "") return false;
-  try {
-    return !types.isNativeError(thrown) && !(thrown instanceof Error);
-  } catch {
-    return true;
-  }
+  return !isError(thrown);
 }
 
 /** Returns how thrown data prints itself, as an array or a URL does, or null. It is for the log and `details`, not for a message. */
