@@ -44,7 +44,7 @@ several such processes one leads and the others stand by. Each logs JSON to stdo
   --json                                       the answer of --check, and any failure, as JSON
 
   FRACTAL_TREE_ENGINE            where the log is kept: jetstream (default), raft, or memory for one process
-  FRACTAL_TREE_REPLICAS          jetstream: servers that keep each record. Default: 1
+  FRACTAL_TREE_REPLICAS          jetstream: servers that keep each record. Default: 3 in a cluster, else 1
   FRACTAL_TREE_RAFT_DIR          raft: this member's folder,
   FRACTAL_TREE_RAFT_MEMBER       its name,
   FRACTAL_TREE_RAFT_MEMBERS      and the names of all, separated by commas
