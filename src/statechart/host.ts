@@ -25,6 +25,8 @@ interface Surroundings {
   readonly actor?: { readonly kind: string; readonly id: string } | undefined;
   /** Set if the system is that of a durable actor's invocation, which runs outside the actor's own system. */
   readonly isDurable?: true;
+  /** Set if a generated test runs a durable actor's machine in this system, without a storage. */
+  readonly isTestedDurable?: boolean;
   /** Set if the system is that of the node's own machine. */
   readonly machineHost?: SendingHost;
   /** Is told each `replyTo` that the system answers or passes on. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, expect, it } from "vitest";
 import { assign, createMachine } from "xstate";
 import { z } from "zod";
-import { actorKind, liveKind, sendToActor } from "../../src/app.js";
+import { actorKind, enqueueTask, liveKind, operation, sendToActor, task } from "../../src/app.js";
 import { sendToNode } from "../../src/index.js";
 import { testNode } from "../../src/testing/index.js";
 import { failureOf, RACES, tree } from "./generated-kit.js";
@@ -58,6 +58,38 @@ describe.each([
     const kind = kindOf(cardMachine() as never, { events: z.object({ type: z.literal("other") }) });
     const test = testNode(turnstile(), { subtree: true, events, actors: [{ kind, id: "c-1" }] });
     expect(await failureOf(test)).toContain("card/c-1 rejects an event");
+  });
+});
+
+describe("enqueueTask", () => {
+  const receipt = task("receipt", operation({ input: z.number() }));
+  const card = (input: unknown) =>
+    createMachine({
+      on: { punch: { actions: [enqueueTask(receipt, input as number), sendToNode("top", { type: "punched" })] } },
+    });
+  const run = (kind: object, more = {}) =>
+    testNode(turnstile(), {
+      ...RACES,
+      maxSteps: 30,
+      events,
+      eventually,
+      actors: [{ kind, id: "c-1" }],
+      ...more,
+    } as never);
+
+  it("works in a durable actor, also in the model", async () => {
+    const report = await run(actorKind("card", card(1)), { outside: {} });
+    expect(report).toMatchObject({ unreached: [], model: { gaps: [] } });
+  });
+
+  it("fails the test if the task's schema rejects the input", async () => {
+    expect(await failureOf(run(actorKind("card", card("one"))))).toMatch(/card\/c-1 crashed: .*the task receipt/);
+  });
+
+  it("still crashes a live actor", async () => {
+    expect(await failureOf(run(liveKind("card", card(1))))).toContain(
+      "enqueueTask works only as an action of a durable",
+    );
   });
 });
 

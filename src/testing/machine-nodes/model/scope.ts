@@ -115,6 +115,7 @@ export class Scope {
     if (parent !== null) lendParent(system, machine, portOf(parent, toParent));
     surround(system, {
       node: nodeAt(draft, actor === undefined ? path : root),
+      isTestedDurable: actor === "durable",
       owed: { delete: (replyTo) => void this.asks.settle(replyTo) },
       machineHost: {
         probe: { sentToActor: (to, event, create) => calls.postToActor(path, to, event, create) },

@@ -134,7 +134,11 @@ export class RunActors {
       if (typeof to === "string" && eventProblem(event) === null)
         logIfUnknown(this.#machines, { from: path, type: event.type, to: fullPathOf(node.path, to) });
     };
-    surround(plain.root.system, { actor: { kind: kind.name, id }, machineHost: { probe: machine, post } });
+    surround(plain.root.system, {
+      actor: { kind: kind.name, id },
+      isTestedDurable: actor.isDurable,
+      machineHost: { probe: machine, post },
+    });
     plain.start();
     return member;
   }
