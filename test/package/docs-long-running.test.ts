@@ -1,9 +1,27 @@
-/** Finds the long-running programs of the README and the two reading paths. `test:release` runs their scenarios. */
+/** Finds the long-running programs of the README, the manual's path and the main guides. `test:release` runs their scenarios. */
 import { expect, test } from "vitest";
 import { SCENARIOS } from "../examples/long-running/pages.js";
 import { blocksOf, pagesUnder } from "../support/manual.js";
 
-const PAGES = new Set(["../README.md", ...["Build a supervised service", "Build an application"].flatMap(pagesUnder)]);
+const GUIDES = [
+  "embedding",
+  "actors",
+  "live-actors",
+  "tasks",
+  "workflows",
+  "tasks-in-actors",
+  "schedules",
+  "transactions",
+  "testing",
+  "actor-hosts",
+];
+const PAGES = new Set([
+  "../README.md",
+  ...pagesUnder("The path"),
+  "nodes-tutorial.md",
+  ...GUIDES.map((name) => `guides/${name}.md`),
+  "operations/backup.md",
+]);
 
 const SERVES = /\b(?:stopOnSignals|serveHealth|listen|setInterval|WebSocketServer)\(|await \w+\.ended/;
 const OPENS = /\b(?:startApp|connectApp|createNode|createClient)[(<]/;

@@ -1,51 +1,63 @@
-/** The two paths through the manual meet, each of their pages leads to the next, and the first path stays short. */
-import { posix } from "node:path";
-import { describe, expect, test } from "vitest";
-import { pagesUnder, readPage } from "../support/manual.js";
+/** The manual has one path, which is short and has what a service needs. Each of its pages leads to the next. */
+import { join, posix } from "node:path";
+import { globSync } from "tinyglobby";
+import { expect, test } from "vitest";
+import { blocksOf, pagesUnder, readPage } from "../support/manual.js";
 
 const README_WORDS_MAX = 1_200;
-const FIRST_PATH_WORDS_MAX = 5_000;
-const FIRST_PATH = "Build a supervised service";
-const MEETING_PAGE = "guides/choosing-a-tool.md";
+const PATH_WORDS_MAX = 8_000;
+const GUIDES_WORDS_MAX = 38_000;
 
-const PATHS = [
-  { heading: FIRST_PATH, required: ["nodes-tutorial.md", "guides/supervision.md", "guides/embedding.md"] },
-  {
-    heading: "Build an application",
-    required: ["getting-started.md", MEETING_PAGE, "guides/live-actors.md", "operations/production.md"],
-  },
-];
+const PATH = pagesUnder("The path");
+const LOOK_UP = globSync("{guides,concepts,operations}/**/*.md", { cwd: join(import.meta.dirname, "../../docs") });
 
 /** Counts as `wc -w` does. */
-const wordsIn = (text: string): number => text.match(/\S+/g)?.length ?? 0;
+const wordsIn = (pages: readonly string[]): number => pages.map(readPage).join("\n").match(/\S+/g)?.length ?? 0;
 
-describe.each(PATHS)("the path $heading", ({ heading, required }) => {
-  const pages = pagesUnder(heading);
+test("the index has one path, from the tutorial to production", () => {
+  expect(readPage("README.md").match(/^\d+\. /gm)).toHaveLength(PATH.length);
+  expect([PATH[0], PATH.at(-1)]).toEqual(["getting-started.md", "operations/production.md"]);
+  expect(readPage("../README.md")).toContain(`](docs/${PATH[0]})`);
+});
 
-  test("has its main pages", () => {
-    expect(pages).toEqual(expect.arrayContaining(required));
+test("each page of the path ends with a link to the next", () => {
+  const nextPages = PATH.slice(0, -1).map((page) => {
+    const [, link = ""] = /\nNext: \[.+\]\((.+)\)\.\n$/.exec(readPage(page)) ?? [];
+    return posix.join(posix.dirname(page), link);
   });
+  expect(nextPages).toEqual(PATH.slice(1));
+});
 
-  test("ends each page with a link to the next", () => {
-    const nextPages = pages.slice(0, -1).map((page) => {
-      const [, link = ""] = /\nNext: \[.+\]\((.+)\)\.\n$/.exec(readPage(page)) ?? [];
-      return posix.join(posix.dirname(page), link);
-    });
-    expect(nextPages).toEqual(pages.slice(1));
-  });
+test("no other page names a next one", () => {
+  expect(LOOK_UP.filter((page) => !PATH.includes(page) && /^Next: /m.test(readPage(page)))).toEqual([]);
+});
+
+test("the path's programs have what a service needs", () => {
+  const code = PATH.flatMap(blocksOf)
+    .map((block) => block.code)
+    .join("\n");
+  const needed = [
+    "ask(",
+    "childProcess(",
+    "actorKind(",
+    "task(",
+    "testApp(",
+    "healthHandler(",
+    "stopOnSignals(",
+    "fractal-tree backup",
+  ];
+  expect(needed.filter((text) => !code.includes(text))).toEqual([]);
 });
 
 test(`the README has at most ${README_WORDS_MAX} words`, () => {
-  expect(wordsIn(readPage("../README.md"))).toBeLessThanOrEqual(README_WORDS_MAX);
+  expect(wordsIn(["../README.md"])).toBeLessThanOrEqual(README_WORDS_MAX);
 });
 
-test(`the first path has at most ${FIRST_PATH_WORDS_MAX} words, with the README`, () => {
-  const pages = ["../README.md", ...pagesUnder(FIRST_PATH)];
-  expect(wordsIn(pages.map(readPage).join("\n"))).toBeLessThanOrEqual(FIRST_PATH_WORDS_MAX);
+test(`the path has at most ${PATH_WORDS_MAX} words, with the README`, () => {
+  expect(wordsIn(["../README.md", ...PATH])).toBeLessThanOrEqual(PATH_WORDS_MAX);
 });
 
-test("the first path ends with a link into the second", () => {
-  const page = pagesUnder(FIRST_PATH).at(-1) ?? "";
-  const [, link = ""] = /\]\((\S+)\)\.\n$/.exec(readPage(page)) ?? [];
-  expect(posix.join(posix.dirname(page), link)).toBe(MEETING_PAGE);
+test(`the guides, concepts and operations have at most ${GUIDES_WORDS_MAX} words together`, () => {
+  expect(LOOK_UP).toContain("guides/asks.md");
+  expect(wordsIn(LOOK_UP)).toBeLessThanOrEqual(GUIDES_WORDS_MAX);
 });

@@ -48,15 +48,18 @@ async function finished(program: Program, normalize = (output: string): unknown 
   expect({ code, output: normalize(program.output()) }).toEqual({ code: 0, output: normalize(program.expected) });
 }
 
+/** The tutorial's price list prints its process id on whichever replica runs it. */
+const withoutPrices = (output: string): string => output.replaceAll(/^prices is process \d+\n/gm, "");
+
 /** Waits for the output of a program that keeps running. */
 async function ready(program: Program): Promise<Program> {
-  await expect.poll(program.output).toBe(program.expected);
+  await expect.poll(() => withoutPrices(program.output())).toBe(withoutPrices(program.expected));
   return program;
 }
 
 async function pressCtrlC(program: Program): Promise<void> {
   program.child.kill("SIGINT");
-  await finished(program);
+  await finished(program, withoutPrices);
 }
 
 const linesOf = (text: string): string[] =>
@@ -72,7 +75,13 @@ function missingLines(output: string, excerpt: string): readonly string[] {
   return missing;
 }
 
-test("the programs of the tutorial on nodes print what it shows", async () => {
+/** Runs a command of the manual in a shell. */
+function shellIn(cwd: string, env: NodeJS.ProcessEnv): (command: string) => Promise<{ stdout: string }> {
+  const cli = `"${process.execPath}" "${join(ROOT, "dist/src/cli/main.js")}"`;
+  return (command) => promisify(execFile)("sh", ["-ec", command.replaceAll("npx fractal-tree", cli)], { cwd, env });
+}
+
+test("the programs of the market data example print what it shows", async () => {
   await using server = await startNatsServer();
   const blocks = blocksOf("nodes-tutorial.md");
   const cwd = saveFiles(blocks);
@@ -109,7 +118,7 @@ test("the programs of the tutorial on nodes print what it shows", async () => {
   expect(remaining).toEqual([]);
 });
 
-test("the generated test of the tutorial on nodes passes, and finds the planted bug", async () => {
+test("the generated test of the market data example passes, and finds the planted bug", async () => {
   const blocks = blocksOf("nodes-tutorial.md");
   const cwd = saveFiles(blocks);
   const passing = run(cwd, "--test --test-reporter=tap venue.test.ts", {});
@@ -124,33 +133,42 @@ test("the generated test of the tutorial on nodes passes, and finds the planted 
   expect(missingLines(failing.output(), shown)).toEqual([]);
 });
 
-test("the tutorial of the three kinds runs, and its test finds a car that does not repeat its event", async () => {
-  await using server = await startNatsServer({ jetstream: true });
-  const cwd = saveFiles(blocksOf("three-kinds-tutorial.md"));
-  await pressCtrlC(await ready(run(cwd, "station.ts", { NATS_URL: server.url }, "car a is gone\n")));
-  const passing = run(cwd, "--test --test-reporter=tap station.test.ts", {});
-  expect([await passing.closed, passing.output()]).toEqual([[0, null], expect.stringContaining("# pass 1\n")]);
+test("the tutorial's machine answers, and its process is restarted after a kill", async () => {
+  const blocks = blocksOf("getting-started.md");
+  const cwd = saveFiles(blocks);
+  const shownFor = (command: string): string => {
+    const prompt = `$ ${command}\n`;
+    return blocks.find(({ code }) => code.startsWith(prompt))?.code.slice(prompt.length) ?? expect.fail(command);
+  };
+  await finished(run(cwd, "first.ts", {}, shownFor("npx tsx first.ts")));
 
-  const machines = join(cwd, "machines.ts");
-  writeFileSync(machines, readFileSync(machines, "utf8").replace(/after: .*/, ""));
-  const failing = run(cwd, "--test --test-reporter=tap station.test.ts", {});
-  expect([await failing.closed, failing.output()]).toEqual([[1, null], expect.stringContaining("eventually never")]);
+  const tree = run(cwd, "tree.ts", {}, shownFor("npx tsx tree.ts"));
+  await expect.poll(() => missingLines(tree.output(), tree.expected)).toEqual([]);
+  process.kill(Number(/prices is process (\d+)/.exec(tree.output())?.[1]), "SIGKILL");
+  await expect.poll(() => missingLines(tree.output(), tree.expected + shownFor("kill -9 4242"))).toEqual([]);
+  tree.child.kill("SIGINT");
+  expect(await tree.closed).toEqual([0, null]);
 });
 
-test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS", async () => {
+test("the tutorial's server runs on a folder, on its backup, on PostgreSQL and with NATS", async () => {
   await using nats = await startNatsServer();
-  await using postgres = await startPostgres(await findPostgres());
+  const programs = await findPostgres();
+  await using postgres = await startPostgres(programs);
   const blocks = blocksOf("getting-started.md");
   const cwd = saveFiles(blocks);
   const ports: Record<string, number> = { 3000: await freePort(), 3001: await freePort() };
   const servers: Record<string, string> = { $DATABASE_URL: postgres.connectionString };
   const remaining = blocks
-    .filter(({ language }) => language === "console")
+    .filter(({ language, code }) => language === "console" && /server\.ts|curl/.test(code))
     .map(({ code }) => code.replaceAll(/\b300[01]\b/g, (port) => String(ports[port])));
+
+  const shell = shellIn(cwd, { PATH: `${programs}:${process.env["PATH"]}`, DATABASE_URL: postgres.connectionString });
+  const commandsWith = (text: string): string =>
+    blocks.find(({ language, code }) => language === "sh" && code.includes(text))?.code ?? expect.fail(text);
 
   const serve = (): Promise<Program> => {
     const block = remaining.shift() ?? "";
-    const [, settings = "", expected] = /^\$ (.+) npx tsx server\.ts\n(.+\n)$/.exec(block) ?? expect.fail(block);
+    const [, settings = "", expected] = /^\$ (.+) npx tsx server\.ts\n((?:.+\n)+)$/.exec(block) ?? expect.fail(block);
     const env: NodeJS.ProcessEnv = { PORT: String(ports[3000]) };
     for (const [, name = "", value = ""] of settings.matchAll(/(\w+)=(\S+)/g)) env[name] = servers[value] ?? value;
     return ready(run(cwd, "server.ts", env, expected));
@@ -166,12 +184,13 @@ test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS"
     programs.flatMap(({ output }) => output().match(/(?<=sent the receipt for )\S+/g) ?? []);
   const stop = (program: Program): Promise<void> => {
     program.child.kill("SIGINT");
-    return finished(program, (output) => output.replace(/^sent the receipt .*\n/m, ""));
+    return finished(program, (output) => withoutPrices(output).replace(/^sent the receipt .*\n/m, ""));
   };
 
   const first = await serve();
   await curl();
   await expect.poll(() => receipts(first)).toEqual(["o-1"]);
+  await shell(commandsWith("fractal-tree backup"));
   await stop(first);
   const second = await serve();
   await curl();
@@ -179,20 +198,21 @@ test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS"
 
   const [blue, green] = [await serve(), await serve()];
   await curl();
-  await expect.poll(() => receipts(blue, green)).toEqual(["o-2"]);
+  await expect.poll(() => receipts(blue, green)).toEqual(["o-3"]);
   await stop(blue);
   await curl();
+  expect((await shell(commandsWith("fractal-tree doctor"))).stdout).toContain("unpaid");
   await stop(green);
 
-  // The checklist's last step: with all replicas stopped, NATS_URL is the only change.
+  // The checklist's step for NATS: with all replicas stopped, NATS_URL is the only change.
   const withNats = { STORAGE: postgres.connectionString, NATS_URL: nats.url };
   const onNats: Program[] = [];
   for (const port of Object.values(ports)) {
     onNats.push(await ready(run(cwd, "server.ts", { ...withNats, PORT: String(port) }, `listening on port ${port}\n`)));
-    expect(await (await fetch(`http://127.0.0.1:${port}/o-2`)).text()).toBe("paid\n");
+    expect(await (await fetch(`http://127.0.0.1:${port}/o-3`)).text()).toBe("paid\n");
   }
   for (const replica of onNats) await stop(replica);
-  expect(receipts(first, second, blue, green, ...onNats)).toEqual(["o-1", "o-2"]);
+  expect(receipts(first, second, blue, green, ...onNats)).toEqual(["o-1", "o-3"]);
   expect(remaining).toEqual([]);
 });
 
@@ -202,10 +222,7 @@ test("the backup page's commands save and restore a running application, on Post
   const cwd = saveFiles(blocksOf("getting-started.md"));
   const DATABASE_URL = postgres.connectionString;
   const NEW_DATABASE_URL = DATABASE_URL.replace("/postgres?", "/restored?");
-  const env = { PATH: `${programs}:${process.env["PATH"]}`, DATABASE_URL, NEW_DATABASE_URL };
-  const cli = `"${process.execPath}" "${join(ROOT, "dist/src/cli/main.js")}"`;
-  const shell = (command: string): Promise<unknown> =>
-    promisify(execFile)("sh", ["-ec", command.replaceAll("npx fractal-tree", cli)], { cwd, env });
+  const shell = shellIn(cwd, { PATH: `${programs}:${process.env["PATH"]}`, DATABASE_URL, NEW_DATABASE_URL });
   const serve = async (STORAGE: string) => {
     const PORT = String(await freePort());
     const program = await ready(run(cwd, "server.ts", { STORAGE, PORT }, `listening on port ${PORT}\n`));
@@ -216,9 +233,9 @@ test("the backup page's commands save and restore a running application, on Post
   const [backup = "", restore = ""] = blocksOf("operations/backup.md").map(({ code }) => code);
 
   const originals = await Promise.all([DATABASE_URL, "file:data"].map(serve));
-  for (const { ask } of originals) await ask("POST", "before");
+  for (const { ask } of originals) await ask("POST", "before/tea");
   await shell(backup);
-  for (const { ask } of originals) await ask("POST", "after");
+  for (const { ask } of originals) await ask("POST", "after/tea");
   for (const { program } of originals) await pressCtrlC(program);
 
   await shell('npx fractal-tree backup saved --verify; psql "$DATABASE_URL" -c "create database restored"');
@@ -229,10 +246,19 @@ test("the backup page's commands save and restore a running application, on Post
   }
 });
 
-test("the first tutorial's test passes in virtual time", async () => {
-  const program = run(saveFiles(blocksOf("getting-started.md")), "--test --test-reporter=tap shop.test.ts", {});
-  const [code] = await program.closed;
-  expect({ code, output: program.output() }).toEqual({ code: 0, output: expect.stringContaining("# pass 1\n") });
+test("the tutorial's tests pass, and the generated one finds the planted bug", async () => {
+  const blocks = blocksOf("getting-started.md");
+  const cwd = saveFiles(blocks);
+  const passing = run(cwd, "--test --test-reporter=tap shop.test.ts", {});
+  expect([await passing.closed, passing.output()]).toEqual([[0, null], expect.stringContaining("# pass 2\n")]);
+
+  const order = join(cwd, "order.ts");
+  writeFileSync(order, readFileSync(order, "utf8").replace('after: { 1_000: "pricing" }', ""));
+  const failing = run(cwd, "--test --test-reporter=tap shop.test.ts", {});
+  expect(await failing.closed).toEqual([1, null]);
+  const shown = blocks.findLast(({ language }) => language === "text")?.code ?? "";
+  expect(shown).toContain("eventually never holds");
+  expect(missingLines(failing.output(), shown)).toEqual([]);
 });
 
 test("the testing guide's year passes", async () => {

@@ -63,7 +63,7 @@ test("the site's navigation has every packed page, in the index's groups", () =>
   const { pages } = new Guides(ROOT);
   const groupOf = (page: string): string | null => pages.get(page)?.group ?? null;
   expect(PACKED_MANUAL.filter((page) => groupOf(page) === null)).toEqual([]);
-  expect(groupOf("docs/guides/supervision.md")).toBe("Build a supervised service");
+  expect(groupOf("docs/guides/supervision.md")).toBe("The path");
   expect(groupOf("docs/guides/calls.md")).toBe("Guides: Processes");
   expect(groupOf("docs/operations/raft.md")).toBe("Operations");
   expect(groupOf("docs/internals/protocol.md")).toBeNull();

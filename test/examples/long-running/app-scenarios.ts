@@ -74,7 +74,7 @@ function customers(deployment: Deployment): Replicas & { readonly recovered: (re
     command: "server.js",
     use: async (replica) => {
       const id = randomUUID();
-      await replica.request(`/${id}`, "POST");
+      await replica.request(`/${id}/tea`, "POST");
       expect(await replica.request(`/${id}/pay`, "POST")).toBe("paid\n");
       paid.push(id);
     },

@@ -1,4 +1,4 @@
-/** The long-running programs of the README, the two reading paths and a hosting root. Only this table names their pages. */
+/** The long-running programs of the README and the manual. Only this table names their pages. */
 import {
   billing,
   chat,
@@ -17,6 +17,7 @@ import {
   poolAndWorker,
   supervisedChildren,
   supervisedExecutable,
+  supervisedPrices,
 } from "./tree-scenarios.js";
 
 interface Scenario {
@@ -31,6 +32,7 @@ export const SCENARIOS: readonly Scenario[] = [
   { page: "nodes-tutorial.md", files: ["socket.ts", "main.ts"], run: marketData },
   { page: "guides/from-parts.md", files: [], run: poolAndWorker },
   { page: "guides/embedding.md", files: ["service.mts", "orders.mts", "shop.mts"], run: embeddedServices },
+  { page: "getting-started.md", files: ["tree.ts"], run: supervisedPrices },
   { page: "getting-started.md", files: ["server.ts"], run: shopOnPostgres },
   { page: "getting-started.md", files: ["server.ts"], run: shopOnNats },
   { page: "guides/live-actors.md", files: ["server.mts"], run: chat },

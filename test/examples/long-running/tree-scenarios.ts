@@ -161,6 +161,10 @@ export async function supervisedChildren(deployment: Deployment): Promise<void> 
   await runSupervisor(deployment, "shop.js", "mailer.js");
 }
 
+export async function supervisedPrices(deployment: Deployment): Promise<void> {
+  await runSupervisor(deployment, "tree.js", "prices-process.js");
+}
+
 /** Only the compiled child's name differs from the page. */
 export async function marketData(deployment: Deployment): Promise<void> {
   const code = readFileSync(join(deployment.folder, "main.js"), "utf8");
