@@ -62,7 +62,7 @@ describe.each([
 });
 
 describe("enqueueTask", () => {
-  const receipt = task("receipt", operation({ input: z.number() }));
+  const receipt = task("receipt", operation({ input: z.number(), output: z.void() }));
   const card = (input: unknown) =>
     createMachine({
       on: { punch: { actions: [enqueueTask(receipt, input as number), sendToNode("top", { type: "punched" })] } },
