@@ -7,6 +7,7 @@
  */
 import { propertyOf, textOf } from "../base/mishaps.js";
 import { DROPPED, MISSED, QUESTION } from "../tree/protocol/machine-events.js";
+import { pathBelow, splitTarget } from "../tree/protocol/path.js";
 import { hasReplies, type Loss, Post } from "../tree/protocol/post.js";
 import { refuseQuestion } from "./refusals.js";
 import type { NodeParts } from "../tree/node/node-parts.js";
@@ -21,9 +22,20 @@ export function isNotice({ meta }: Post): boolean {
   return meta !== null && meta[DROPPED] !== undefined;
 }
 
-/** While a tree stops, its nodes often miss each other's last events. So does a stopping machine that sends to itself. */
-export function isPartOfStop({ core, ending }: NodeParts, { isOfStop, target }: Loss): boolean {
-  return isOfStop === true && core.isLeaving && (ending.departure.isTree || target === core.path);
+/**
+ * While a tree stops, its nodes often miss each other's last events. So do a stopping node and the children that it has
+ * started, and a stopping machine that sends to itself.
+ */
+export function isPartOfStop(node: NodeParts, { isOfStop, target, sender = node.core.path }: Loss): boolean {
+  const { core, ending } = node;
+  if (isOfStop !== true || !core.isLeaving) return false;
+  return ending.departure.isTree || target === core.path || (endsWith(node, sender) && endsWith(node, target));
+}
+
+/** Whether the path is the node's own, or leads through a child that the node has started. */
+function endsWith({ core, owned }: NodeParts, path: string): boolean {
+  const below = pathBelow(core.path, path);
+  return below !== null && (below === "" || owned.has(splitTarget(below).childId));
 }
 
 /** Reports posts whose way ends at this node. Neighbours of one sender and target make one report. */
