@@ -174,7 +174,7 @@ test("a notice of dropped events is no event, and has no payload", async () => {
   const { posts, recorded, send } = await stage();
   await send([OPEN], "door.nobody");
   const detail = "reports dropped events to shop";
-  expect(posts()).toMatchObject([{ type: "open" }, { type: `COORD_STATUS ${MACHINE_SEND}`, detail }]);
+  expect(posts()).toMatchObject([{ type: "open" }, { type: "COORD_STATUS", detail }]);
   const [, notice] = await recorded();
   expect([notice?.detail, notice?.eventTypes, notice?.payload]).toEqual([detail, undefined, undefined]);
 });

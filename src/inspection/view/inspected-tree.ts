@@ -15,7 +15,7 @@ import { isAmongClients } from "../../tree/protocol/client-path.js";
 import { labelOf } from "../message-label.js";
 import type { Message } from "../../tree/protocol/messages.js";
 import { parentPath, rootOf } from "../../tree/protocol/path.js";
-import { isEvents, POST_EVENTS_MAX } from "../../tree/protocol/post.js";
+import { POST_EVENTS_MAX } from "../../tree/protocol/post.js";
 import { allBelow } from "../../tree/protocol/sequence.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { Inspect } from "../../tree/node/options/options.js";
@@ -117,7 +117,7 @@ export class InspectedTree {
     const callId = callIdOf(message);
     if (callId !== undefined && name !== undefined) this.#noteCall(callId, events?.types[0] ?? name);
     if (events !== null) return events.types;
-    if (callId === undefined) return [labelOf(message.kind, isEvents(message) ? name : undefined)];
+    if (callId === undefined) return [labelOf(message.kind, undefined)];
     const callName = this.#callNames.get(callId);
     return callName === undefined ? [] : [labelOf(message.kind, callName)];
   }
