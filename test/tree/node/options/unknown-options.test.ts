@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { inspect } from "node:util";
 import { expect, expectTypeOf, test, vi } from "vitest";
 import { known, knownKeys, knownOptions } from "../../../../src/base/option-checks.js";
@@ -24,6 +25,12 @@ test.for([
   const check = (): void => knownKeys("options", { [given]: "hunter2" }, ["timeZone", "children", "timeoutMs"]);
   expect(check).toThrow(`got an unknown name; did you mean ${meant}?`);
   expect(check).not.toThrow("hunter2");
+});
+
+test("the error for an option that was removed leads to its upgrade step", () => {
+  const create = (): unknown => new World().node({ path: "shop", authorizeActors: true } as never);
+  expect(create).toThrow(/^authorizeActors .* see CHANGELOG\.md$/);
+  expect(readFileSync("CHANGELOG.md", "utf8")).toContain("Remove `authorizeActors`");
 });
 
 const ADDRESS = "postgresql://ada:hunter2@db/shop";
