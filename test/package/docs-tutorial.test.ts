@@ -180,8 +180,8 @@ test("the tutorial's server runs on a folder, on its backup, on PostgreSQL and w
       transcript += command + (await (await fetch(`http://127.0.0.1${path}`, { method })).text());
     expect(transcript).toBe(block);
   };
-  const receipts = (...programs: readonly Program[]): readonly string[] =>
-    programs.flatMap(({ output }) => output().match(/(?<=sent the receipt for )\S+/g) ?? []);
+  const receipts = (...replicas: readonly Program[]): readonly string[] =>
+    replicas.flatMap(({ output }) => output().match(/(?<=sent the receipt for )\S+/g) ?? []);
   const stop = (program: Program): Promise<void> => {
     program.child.kill("SIGINT");
     return finished(program, (output) => withoutPrices(output).replace(/^sent the receipt .*\n/m, ""));
