@@ -96,7 +96,11 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
   }
 
   leave(actor: LiveActor, room: string): Promise<void> {
-    return this.inOrder(() => this.#remove(actor, room));
+    return this.inOrder(() => {
+      // A broadcast that has yielded must not reach the actor after it has left.
+      this.local.catchUp(actor);
+      this.#remove(actor, room);
+    });
   }
 
   ended(actor: LiveActor): void {
