@@ -13,6 +13,7 @@ import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../ha
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { BASELINE, CANDIDATE, CONTESTANTS, FLOOR, PEER } from "./commands-contestants.js";
 import type { Load } from "./commands-load.js";
+import { measureOverhead, OVERHEAD_BASELINES, OVERHEAD_GOALS } from "./overhead.js";
 import { installPeers } from "../peers/moleculer.js";
 
 const closedLoop = (inFlight: number): Load => ({ label: `${inFlight} in flight`, inFlight, isStaggered: false });
@@ -29,11 +30,14 @@ export const commands: Bench = {
   long: { runs: 15, warmUps: 6 },
   smokeOperations: 20,
   baseline: BASELINE,
-  goals: goals(),
+  comparedWith: OVERHEAD_BASELINES,
+  parts: ["echo", "overhead"],
+  goals: { ...goals(), ...OVERHEAD_GOALS },
   notes: [
     "`publish, one inbox`: one subscription for all answers and a Map of who waits, with no deadline, validation or failure. `publish of batches` does so with one publish for 64 calls, and is the floor of the goals.",
     "`staggered`: callers await up to three promises or up to three turns of the event loop between two commands, the same draws for all.",
     "Moleculer uses JSON, the faster one of its serializers.",
+    "In the part `overhead`, each of 16 leaves in four processes has one waiting task at a time, so nothing hides the round trip. Plain requests are its floor.",
   ],
   stage,
 };
@@ -57,7 +61,12 @@ function goals(): Bench["goals"] {
   };
 }
 
-async function stage({ length, operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+async function stage(options: BenchOptions, measure: Measure): Promise<void> {
+  if (options.part !== "overhead") await measureEcho(options, measure);
+  if (options.part !== "echo") await measureOverhead(options, measure);
+}
+
+async function measureEcho({ length, operations, peers }: BenchOptions, measure: Measure): Promise<void> {
   if (peers) await installPeers();
   await using server = await startNatsServer();
   const wanted = length === "long" ? [...CONTESTANTS.keys()] : MAIN_VARIANTS;

@@ -176,7 +176,7 @@ async function ownedFamily(transport: Transport, starter: Starter): Promise<Fami
 async function remoteFamily(servers: string): Promise<Family> {
   const transport = closing(await connectNats({ servers, tree: "bench" }));
   const parent = createNode({ path: "bench", transport, children: [{ id: CHILD }], initTimeoutMs: PATIENCE_MS });
-  const spawn = (): Program => forkProgram(new URL("../recovery/recovery-worker.ts", import.meta.url), { servers });
+  const spawn = (): Program => forkProgram(new URL("remote-worker.ts", import.meta.url), { servers });
   let program = spawn();
   await parent.start();
   const kill = async (started: () => void): Promise<void> => {

@@ -11,6 +11,7 @@ import { type Conditions, OURS } from "./detection-arena.js";
 import { FIXED, MOLECULER, PEKKO } from "./detection-peers.js";
 import { FORGIVEN_MS, prove } from "./detection-proof.js";
 import { recoverySubjects } from "./detection-recovery.js";
+import { measureReturn, RETURN } from "./detection-return.js";
 import { toReadings, type Trace, traceOf } from "./detection-trace.js";
 
 const KILLS = 300;
@@ -82,6 +83,7 @@ function goals(): Readonly<Record<string, Goal>> {
   return Object.fromEntries([
     ...forgivenFast.map((level) => [`${FAST}, ${labelOf(level)}: false deaths`, none]),
     [`${FAST}, ${labelOf({})}: kill to dead, p99`, { of: "ratio", is: "<=", limit: 0.5 }],
+    [`remote, ${RETURN}`, { of: "value", is: "<=", limit: 1_000 }],
     ...[...labels, "proof, false deaths"].map((label) => [label, none]),
   ]);
 }
@@ -97,6 +99,7 @@ async function stage({ length, operations }: BenchOptions, measure: Measure): Pr
     ...FAST_LEVELS.map((level) => toFastSubject(level, kills)),
     { variant: "proof", measure: proof },
     ...recoverySubjects(server.url, operations ?? RECOVERIES[length]),
+    { variant: "remote", measure: () => measureReturn(server.url) },
   ]);
 }
 

@@ -5,6 +5,7 @@
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram } from "../harness/child-process.js";
+import { IDLE_GOALS, idleTrees, idleVariant } from "./idle-trees.js";
 import type { MassInput } from "./mass-process.js";
 import { hasErlang, measureOtp } from "./otp.js";
 
@@ -28,7 +29,7 @@ const FLAT: Goal = { of: "ratio", is: "<=", limit: 1.5, against: variantOf(OURS,
 export const supervision: Bench = {
   name: "supervision",
   question: "What does a child cost among 10,000 and 100,000 under one supervisor, beside Erlang/OTP and XState?",
-  parts: ["children", "list", "mass"],
+  parts: ["children", "list", "mass", "idle"],
   runs: 1,
   warmUps: 0,
   long: { runs: 3 },
@@ -40,6 +41,7 @@ export const supervision: Bench = {
     [`${variantOf("one list", FEW)}, longest block`]: { of: "value", is: "<=", limit: 5 },
     [`${LARGE_CONTEXT}, sendParent`]: { of: "ratio", is: "<=", limit: 2, against: SMALL_CONTEXT },
     ...Object.fromEntries(massGoals()),
+    ...IDLE_GOALS,
   },
   notes: [
     "One `one_for_one` supervisor has dynamic children in its own process. Erlang/OTP runs `gen_server`s under `simple_one_for_one`, on one scheduler that does not spin. XState's parents have 100 children each.",
@@ -47,6 +49,7 @@ export const supervision: Bench = {
     "Times are the CPU time of the whole process, for one child or one call. The heap is what remains after a collection.",
     "A burst restarts 50 children at once. A lone restart sleeps for its backoff, and mostly pays for cold caches.",
     "In the variants `all at once`, children with machines start, crash and end together, with the default limits. Each crashed child has an event waiting. The NATS server's CPU time is left out.",
+    "The variants `leaves` are idle trees without supervisors or machines. A leaf's heap includes its place at its parent, and its share of the nodes above it.",
     "Machine nodes get their events from their parent, 500 at a time: all to one of them, or one to each.",
     "XState's `spawn` restarts nothing, and its call is a synchronous `send` and `getSnapshot`.",
     "Erlang/OTP is left out unless `erl` and `erlc` are installed (`erlang-base` on Debian).",
@@ -78,7 +81,13 @@ function massSubjects(children: number): readonly Subject[] {
   ];
 }
 
-async function stage({ operations, peers, part }: BenchOptions, measure: Measure): Promise<void> {
+async function stage(options: BenchOptions, measure: Measure): Promise<void> {
+  const { operations, peers, part } = options;
+  const idle = idleTrees(options).map((tree): Subject => ({
+    variant: idleVariant(tree.leaves),
+    measure: () => measureWith("idle-process.ts", tree),
+  }));
+  if (part === "idle") return await measure(idle);
   const listed = operations ?? FEW;
   const list = { variant: variantOf("one list", listed), measure: () => measureIn("list-process.ts", listed) };
   if (part === "list") return await measure([list]);
@@ -92,7 +101,7 @@ async function stage({ operations, peers, part }: BenchOptions, measure: Measure
   await measure([
     ...subjectsOf(OURS, (children) => measureIn("tree-process.ts", children)),
     { variant: variantOf("machine nodes", machines), measure: () => measureIn("machine-process.ts", machines) },
-    ...(part === undefined ? [list, ...mass] : []),
+    ...(part === undefined ? [list, ...mass, ...idle] : []),
     { variant: SMALL_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600, rounds }) },
     { variant: LARGE_CONTEXT, measure: () => measureWith("context-process.ts", { contextBytes: 600_000, rounds }) },
     ...subjectsOf("XState", (children) => measureIn("xstate-process.ts", children)),

@@ -9,7 +9,7 @@ import { runProgram } from "./program.js";
 const SUMMARIES = TOPICS.flatMap((topic) => topic.benchmarks);
 
 /** Their smoke runs have other rows: `app` measures one variant of each part, and the others have smaller trees. */
-const WITH_OTHER_ROWS: ReadonlySet<string> = new Set(["app", "fanout", "nodes", "supervision"]);
+const WITH_OTHER_ROWS: ReadonlySet<string> = new Set(["app", "fanout", "supervision"]);
 
 /** The units of readings that are a ratio within one run. */
 const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);

@@ -28,11 +28,17 @@ export const CALLS: Topic = {
       answer:
         "One call takes as long as a plain request. Many calls are faster than plain requests or Moleculer, but slower than batches written by hand.",
       method:
-        'A parent calls a child in another process over NATS. "In batches" publishes 64 calls at once, without deadlines, validation or errors.',
+        'A parent calls a child in another process over NATS. "In batches" publishes 64 calls at once, without deadlines, validation or errors. The handlers that wait run on 16 nodes in four processes, one at a time on each node.',
       figures: [
         ofCommands("Latency, 1 in flight, p50", "1 in flight, p50"),
         ofCommands("The same, p99", "1 in flight, p99"),
         ofCommands("Calls, 128 in flight", "128 in flight, rate"),
+        ...[1, 10].map((ms) =>
+          compared(`A call whose handler waits ${ms} ms`, "as commands", `${ms} ms tasks, time for each`, {
+            "NATS `request()`": "as plain request()",
+            "function call": "called directly",
+          }),
+        ),
       ],
     },
     {
@@ -45,17 +51,6 @@ export const CALLS: Topic = {
           "NATS queue group": "request() to a queue group",
         }),
       ],
-    },
-    {
-      name: "overhead",
-      answer: "It adds about 1 ms, as a plain request does. That matters for short handlers.",
-      method: "Each node runs one handler at a time.",
-      figures: [1, 10].map((ms) =>
-        compared(`A call whose handler waits ${ms} ms`, "as commands", `${ms} ms tasks, time for each`, {
-          "NATS `request()`": "as plain request()",
-          "function call": "called directly",
-        }),
-      ),
     },
     {
       name: "soak",

@@ -44,7 +44,7 @@ export const TREES: Topic = {
       answer:
         "Far more than in OTP: 4 to 10 times the memory, and 6 to 90 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000.",
       method:
-        "The children run in their supervisor's process, and have no machine unless a row says so. OTP runs `gen_server`s on one scheduler. XState's `spawn` supervises nothing. Times are the CPU time of the whole process.",
+        "The children run in their supervisor's process, and have no machine unless a row says so. OTP runs `gen_server`s on one scheduler. XState's `spawn` supervises nothing. Times are the CPU time of the whole process. The idle trees have no supervisors.",
       figures: [
         ofChildren("Start of a child, among 10,000", "start"),
         ofChildren("The same among 100,000", "start", "100,000"),
@@ -58,6 +58,9 @@ export const TREES: Topic = {
         ofMachineNodes("An event from its parent's machine", "sendToNode to each"),
         ["Start of a listed child, among 10,000", "one list, 10,000 children, start"],
         ["Longest block of the event loop while they start", "one list, 10,000 children, longest block"],
+        ["Heap for each leaf of an idle tree of 100,000", "100,000 leaves, heap per leaf"],
+        ["Time until that tree is ready", "100,000 leaves, creation to SYNCHRONIZED"],
+        ["CPU of an idle tree of 10,000 leaves", "10,000 leaves, CPU of the idle tree"],
       ],
     },
     {
@@ -80,16 +83,6 @@ export const TREES: Topic = {
         ofAsk("The same with 100 at once", "a question, 100 at once"),
         ofAsk("An ask within a thread", "a question within a thread"),
         ofService("A listed child's heap, without NATS", "a listed child, heap"),
-      ],
-    },
-    {
-      name: "nodes",
-      answer: "An idle node takes about 10 kB and almost no CPU time. A very large tree takes many seconds to start.",
-      method: "The tree runs in one process. Its nodes have no supervisor and no machine of their own.",
-      figures: [
-        ["Heap for each of 100,000 leaves", "100,000 leaves, heap per leaf"],
-        ["Time until they are ready", "100,000 leaves, creation to SYNCHRONIZED"],
-        ["CPU of an idle tree of 10,000 leaves", "10,000 leaves, CPU of the idle tree"],
       ],
     },
     {
@@ -137,15 +130,7 @@ export const TREES: Topic = {
         ['The same with 5 s pauses and the preset `"fast"`', `fractal-tree, fast, ${PAUSED}: false deaths`],
         ofDetection("Live children suspected, with 5 s pauses", `${PAUSED}: false suspicions`),
         ["Recovery of a killed child process, p99", "process, kill to SYNCHRONIZED, p99"],
-      ],
-    },
-    {
-      name: "recovery",
-      answer: "About two seconds pass before the parent notices. A child that is restarted at once is back sooner.",
-      method: "One of a parent's two children is killed, over NATS.",
-      figures: [
-        ["From a crash until the parent is `DEGRADED`", "NATS, crash to DEGRADED, settled link"],
-        ["Until it is `SYNCHRONIZED`, with an immediate restart", "NATS, crash to SYNCHRONIZED, respawned at once"],
+        ["The same for a remote child that is started again at once", "remote, kill to SYNCHRONIZED, p99"],
       ],
     },
   ],

@@ -1,5 +1,7 @@
 /**
- * What coordination adds to work: 16 leaves in four processes, each with one waiting task after the other, commanded from
+ * The part `overhead`: what coordination adds to work.
+ *
+ * 16 leaves in four processes, each with one waiting task after the other, commanded from
  * a fifth process over NATS, beside the same functions in the same processes called directly. A floor: the same functions
  * as plain requests of the same client.
  */
@@ -31,30 +33,20 @@ interface Means {
 
 const IDS = Array.from({ length: LEAVES }, (_, place) => `leaf${place}`);
 
-export const overhead: Bench = {
-  name: "overhead",
-  question: "What does coordination add to tasks that wait 1, 10 or 100 ms, on 16 leaves in 4 processes?",
-  runs: 3,
-  warmUps: 1,
-  long: { runs: 7 },
-  smokeOperations: 1,
-  baseline: BASELINE,
-  goals: {
-    [`${TREE}, ${caseOf(10)}`]: { of: "ratio", is: "<=", limit: 1.1, floor: `${PLAIN}, ${caseOf(10)}` },
-    [`${TREE}, ${caseOf(100)}`]: { of: "ratio", is: "<=", limit: 1.02, floor: `${PLAIN}, ${caseOf(100)}` },
-  },
-  notes: [
-    "Each leaf has one task at a time, so nothing hides the way there and back, which 16 leaves go at the same time.",
-    "Plain requests are the floor: what they cost beyond direct calls is the way through the server and back.",
-  ],
-  stage,
+export const OVERHEAD_BASELINES: Readonly<Record<string, string>> = { [TREE]: BASELINE, [PLAIN]: BASELINE };
+
+export const OVERHEAD_GOALS: Bench["goals"] = {
+  [`${TREE}, ${caseOf(10)}`]: { of: "ratio", is: "<=", limit: 1.1, floor: `${PLAIN}, ${caseOf(10)}` },
+  [`${TREE}, ${caseOf(100)}`]: { of: "ratio", is: "<=", limit: 1.02, floor: `${PLAIN}, ${caseOf(100)}` },
 };
 
 function caseOf(waitMs: number): string {
   return `${waitMs} ms tasks, time for each`;
 }
 
-async function stage({ operations }: BenchOptions, measure: Measure): Promise<void> {
+export async function measureOverhead({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
+  // A smoke run's operations are meant for calls that do not wait.
+  const tasksGiven = length === "smoke" ? 1 : operations;
   await using server = await startNatsServer();
   const servers = server.url;
   await using leaves = forkLeaves(servers);
@@ -74,7 +66,7 @@ async function stage({ operations }: BenchOptions, measure: Measure): Promise<vo
       Object.entries(ways).map(([variant, way]) => {
         return {
           variant,
-          measure: () => onAllLeaves(waitMs, (id) => way({ root, plain }, id, waitMs, operations ?? tasks)),
+          measure: () => onAllLeaves(waitMs, (id) => way({ root, plain }, id, waitMs, tasksGiven ?? tasks)),
         };
       }),
     ),

@@ -1,9 +1,10 @@
-/** The process of the benchmark `nodes`: builds a tree, measures itself, ends. */
+/** The process of the part `idle`: builds a tree, measures itself, ends. */
 import { createNode, memoryTransport, type Node } from "fractal-tree";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Reading } from "../harness/bench.js";
 import { programInput, reportToParent } from "../harness/child-process.js";
 import { heapBytes } from "../harness/heap.js";
+import type { IdleTree } from "./idle-trees.js";
 
 /** Whatever their number, so that only the number changes. */
 const LEAVES_PER_MID = 100;
@@ -12,11 +13,7 @@ const WARMING_LEAVES = 200;
 /** A tree that is not ready by then is measured as it is. */
 const PATIENCE_MS = 60_000;
 
-const { leaves, calmingMs, idleMs } = programInput() as {
-  readonly leaves: number;
-  readonly calmingMs: number;
-  readonly idleMs: number | null;
-};
+const { leaves, calmingMs, idleMs } = programInput() as IdleTree;
 
 /** Handlers as any service has them, shared by all nodes. */
 const commands = { ping: () => "pong" };

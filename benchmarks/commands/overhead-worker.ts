@@ -1,4 +1,4 @@
-/** One process of the benchmark `overhead`, with some of its leaves. */
+/** One process of the part `overhead`, with some of its leaves. */
 import { connect, type Msg } from "@nats-io/transport-node";
 import { createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
