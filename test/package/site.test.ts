@@ -50,7 +50,7 @@ test("the search leads to the right page first, even if not every word matches",
   for (const [query, section] of Object.entries({
     "send config to children": "supervision.html#send-config",
     sendParent: "machines.html#fire-and-forget",
-    "child id characters": "supervision.html#characters",
+    "child id characters": "supervision.html#children-at-run-time",
     "fire and forget": "machines.html#fire-and-forget",
     "child health to parent": "supervision.html#report-child-health",
     "how do I retire a bankrupt site": "fleet.html#retire-a-site",
