@@ -122,14 +122,17 @@ export const IN_VIRTUAL_TIME = without(ALL, WITH_PROCESSES, END_TO_END, MUTATION
 export const GATE = without(ALL, RELEASE, MUTATIONS);
 
 /**
- * The most that the durations of the files of `npm test` may add up to. Two cores run four files at once, so this takes
- * about 80 s with the start-up.
+ * The most that the durations of the files of `npm test` may add up to. Two cores run four files at once. The budget
+ * leaves room for the start-up and for a slow machine within 90 s.
  */
-export const BUDGET_SECONDS = 240;
+export const BUDGET_SECONDS = 165;
 
-/** The tree and users' machines are the library's main use. Their files compete as if they were this many times as quick. */
-const CENTRAL = /^test\/(?:tree|machine-nodes|machines)\//;
-const CENTRAL_ADVANTAGE = 8;
+/** Users' machines and the tree are the library's main use. Their files compete as if they were this many times as quick. */
+const ADVANTAGES: Readonly<Record<string, number>> = { "machine-nodes": 24, tree: 8, machines: 8 };
+
+function advantageOf(file: string): number {
+  return ADVANTAGES[file.split("/")[1] ?? ""] ?? 1;
+}
 
 /**
  * `npm test` has a file of each group, however slow: each folder of `test`, each folder of the tree's tests, each machine's
@@ -137,7 +140,7 @@ const CENTRAL_ADVANTAGE = 8;
  */
 const COVERED = [
   ...new Set(GATE.map((file) => `test/${file.split("/")[1]}/**/*.test.ts`)),
-  ...new Set(GATE.filter((file) => CENTRAL.test(file)).map((file) => `${posix.dirname(file)}/*.test.ts`)),
+  ...new Set(GATE.filter((file) => advantageOf(file) > 1).map((file) => `${posix.dirname(file)}/*.test.ts`)),
   ...GATE.filter((file) => /^test\/(?:machines|tree)\/.*-paths\.test\.ts$/.test(file)),
   "test/machine-nodes/machine-node.test.ts",
   "test/machine-nodes/events.test.ts",
@@ -155,7 +158,7 @@ export function selectQuick(
   budgetSeconds = BUDGET_SECONDS,
 ): string[] {
   const secondsOf = (file: string): number => durations[file] ?? 0;
-  const rankOf = (file: string): number => secondsOf(file) / (CENTRAL.test(file) ? CENTRAL_ADVANTAGE : 1);
+  const rankOf = (file: string): number => secondsOf(file) / advantageOf(file);
   const ranked = candidates.toSorted((a, b) => rankOf(a) - rankOf(b));
   const selected = new Set(groups.flatMap((group) => ranked.find((file) => group.includes(file)) ?? []));
   let leftSeconds = [...selected].reduce((left, file) => left - secondsOf(file), budgetSeconds);
