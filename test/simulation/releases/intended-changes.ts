@@ -2,6 +2,7 @@
  * The losses that a release has accepted on purpose. Each entry names what the program got in return, and excuses a
  * loss only where the same runs show that gain. Give each entry its two histories in `intended-changes.test.ts`.
  */
+import { NODE_DEFAULTS } from "../../../src/tree/node/options/defaults.js";
 import { BACKOFF } from "./programs/job-machines.js";
 import type { Program } from "./programs/program.js";
 import type { Pair } from "./verdict.js";
@@ -22,8 +23,6 @@ export interface IntendedChange {
 }
 
 const REMOTE_EVENTS = "events to another process";
-/** The default of `commandTimeoutMs`, for which an event waits at most. */
-const WAIT_MAX_MS = 30_000;
 
 /** Empty this list when the previous release changes. */
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
@@ -34,7 +33,7 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
       if (measure !== `delay of ${REMOTE_EVENTS}`) return false;
       const [events, delayMs] = [meansOf(REMOTE_EVENTS), meansOf(measure)];
       const addedMs = events.newer * delayMs.newer - events.older * delayMs.older;
-      return events.newer > events.older && addedMs <= (events.newer - events.older) * WAIT_MAX_MS;
+      return events.newer > events.older && addedMs <= (events.newer - events.older) * NODE_DEFAULTS.commandTimeoutMs;
     },
   },
   {
