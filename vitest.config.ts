@@ -9,13 +9,13 @@ import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
 import {
   ALL,
   GATE,
+  GATE_ON_OLDEST_XSTATE,
   IN_VIRTUAL_TIME,
   MUTATIONS,
   ON_CURRENT_NATS,
   ON_OLDEST_XSTATE,
   ON_THE_BUNDLE,
   QUICK,
-  QUICK_ON_OLDEST_XSTATE,
   RELEASE,
   SAMPLED,
   SAMPLES,
@@ -92,8 +92,8 @@ function oldestXState(files: string[]): TestProjectInlineConfiguration[] {
 
 /** The npm scripts build the package and select one of these with `--mode`. */
 const SUITES: Record<string, TestProjectInlineConfiguration[]> = {
-  main: [...partOfGate(QUICK), ...oldestXState(QUICK_ON_OLDEST_XSTATE)],
-  slow: partOfGate(without(GATE, QUICK)),
+  main: partOfGate(QUICK),
+  slow: [...partOfGate(without(GATE, QUICK)), ...oldestXState(GATE_ON_OLDEST_XSTATE)],
   fast: [built(virtualTime(ALL))],
   "nats-current": [built(realTime(ON_CURRENT_NATS))],
   "oldest-xstate": oldestXState(ON_OLDEST_XSTATE),

@@ -2,7 +2,6 @@
  * Which suite each test file belongs to. The lists here name files by their kind. All other files belong to the gate, and
  * their folders and measured durations decide which of them `npm test` runs.
  */
-import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { globSync } from "tinyglobby";
 import { type Durations, readDurations } from "./durations.js";
@@ -70,8 +69,8 @@ export const ON_THE_BUNDLE = [
 /** `npm run test:nats-current` runs these against a current nats-server. */
 export const ON_CURRENT_NATS = without(files(["test/nats/**/*.test.ts", "test/cli/doctor*.test.ts"]), END_TO_END);
 
-/** `npm test` runs these with the oldest supported XState as well as with the current one. */
-export const QUICK_ON_OLDEST_XSTATE = [
+/** The gate runs these with the oldest supported XState as well as with the current one. */
+export const GATE_ON_OLDEST_XSTATE = [
   "test/package/xstate-in-use.test.ts",
   "test/machine-nodes/throwing-starts.test.ts",
 ];
@@ -81,7 +80,7 @@ export const ON_OLDEST_XSTATE = without(
   files([
     "test/{actors,testing,machine-nodes}/**/*.test.ts",
     "test/tree/node/node-actor.test.ts",
-    ...QUICK_ON_OLDEST_XSTATE,
+    ...GATE_ON_OLDEST_XSTATE,
   ]),
   MUTATIONS,
 );
@@ -125,7 +124,7 @@ export const GATE = without(ALL, RELEASE, MUTATIONS);
  * The most that the durations of the files of `npm test` may add up to. Two cores run four files at once. The budget
  * leaves room for the start-up and for a slow machine within 90 s.
  */
-export const BUDGET_SECONDS = 165;
+export const BUDGET_SECONDS = 128;
 
 /** Users' machines and the tree are the library's main use. Their files compete as if they were this many times as quick. */
 const ADVANTAGES: Readonly<Record<string, number>> = { "machine-nodes": 24, tree: 8, machines: 8 };
@@ -135,19 +134,21 @@ function advantageOf(file: string): number {
 }
 
 /**
- * `npm test` has a file of each group, however slow: each folder of `test`, each folder of the tree's tests, each machine's
+ * `npm test` has a file of each group, however slow: each folder of `test` and of `test/tree`, each machine's
  * graph, the main tests of users' machines, and each real program.
  */
 const COVERED = [
   ...new Set(GATE.map((file) => `test/${file.split("/")[1]}/**/*.test.ts`)),
-  ...new Set(GATE.filter((file) => advantageOf(file) > 1).map((file) => `${posix.dirname(file)}/*.test.ts`)),
+  ...new Set(
+    GATE.filter((file) => /^test\/tree\/.*\//.test(file)).map((file) => `test/tree/${file.split("/")[2]}/**/*.test.ts`),
+  ),
   ...GATE.filter((file) => /^test\/(?:machines|tree)\/.*-paths\.test\.ts$/.test(file)),
   "test/machine-nodes/machine-node.test.ts",
   "test/machine-nodes/events.test.ts",
   "test/machine-nodes/node-children.test.ts",
-  "test/nats/{path-calls,pools,tasks}.test.ts",
-  "test/postgres/{actor-state,log,tasks-in-sql,workflows}.test.ts",
-  "test/operations/dashboard/{application,operating,singletons}.test.ts",
+  "test/nats/{operators,path-calls,pools,tasks}.test.ts",
+  "test/postgres/{actor-state,durable-commit,log,tasks-in-sql,workflows}.test.ts",
+  "test/operations/dashboard/{application,crashes,operating,singletons}.test.ts",
 ].map((pattern) => files([pattern]));
 
 /** Selects the quickest file of each group, and then the quickest others that fit the budget. A new file costs nothing. */
