@@ -131,3 +131,32 @@ it("keeps the signals of connectApp queued until they can be checked, also past 
   expect(await outputOf(app, "by-id")).toEqual({ by: "ada!" });
   await expect.poll(() => logged("workflows.signalDropped")).toHaveLength(1);
 });
+
+/** As 0.13.0 stores them. Never change these. `createdMs` is that of the signal's run. */
+const storedSignal = (createdMs: number) =>
+  `{"id":"r-1","name":"approved","value":{"by":"ada"},"by":"web","createdMs":${createdMs},"unchecked":{"name":"review","version":1}}`;
+const STORED_MARKS = [
+  "[signal schema] 86e8116bbf30d2b0405e55f3ecff71603cebb88c19e063b4bbe3f9917f4d8469",
+  "[signal schema] a5c3282c5ae1b1f9afcdc1ac144b6708a1d53501273124e5f49206bd6d6aeae1",
+];
+
+it("checks a signal that 0.13.0 has queued unchecked, and names its marks as that release does", async () => {
+  const { declaring, connect } = shop("stored");
+  await using first = await declaring();
+  await first.workflows.start("review", { id: "r-1" });
+  const { createdMs } = await first.workflows.get("r-1");
+  await first.stop();
+  await using web = await connect();
+  await web.workflows.signal("r-1", "opened");
+  const pool = new Pool({ connectionString: storage });
+  onTestFinished(() => pool.end());
+  const insert = "insert into stored.workflow_signals (workflow_id, bytes, signal) values ('r-1', 130, $1)";
+  await pool.query(insert, [storedSignal(createdMs)]);
+
+  await using app = await declaring();
+  expect(await outputOf(app, "r-1")).toEqual({ by: "ada!" });
+  const { rows } = await pool.query(
+    "select definition from stored.workflow_definitions where name like '[%' order by name",
+  );
+  expect(rows).toEqual(STORED_MARKS.map((name) => ({ definition: { name, version: 1, steps: [] } })));
+});
