@@ -236,7 +236,7 @@ describe("the program", () => {
     [["commands", "--minutes", "0"], "--minutes must be a number > 0"],
     [["commands", "--smoke", "--long"], "--smoke and --long exclude each other"],
     [["commands", "--smoke", "--save"], "cannot be saved"],
-    [["commands", "--part", "idle"], "commands has no parts"],
+    [["routes", "--part", "idle"], "routes has no parts"],
     [["commands", "--against", "."], "--against is only for the benchmarks builds and service"],
     [["commands", "--profile", "."], "--profile is only for the benchmark service"],
     [["service", "--profile", ".", "--save"], "include the profiler, so they cannot be saved"],
