@@ -23,7 +23,7 @@ Each figure is the median over all runs, and the range is from the lowest run to
 in turn within the same run. All processes, including servers, share [one machine](#hardware), so only \`distance\` includes
 network latency. p50 and p99 are percentiles, and "in flight" is the number of concurrent operations.
 
-That machine shares its cores, and its speed varies up to fourfold between runs, so compare figures only within one
+That machine shares its cores, and its speed varies severalfold between runs, so compare figures only within one
 row. No range means one run, or equal runs. In the repository, \`benchmarks/results\` has every row with its date and
 commit, and each benchmark's source has its full method.`;
 

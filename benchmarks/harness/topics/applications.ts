@@ -64,7 +64,8 @@ export const APPLICATIONS: Topic = {
     },
     {
       name: "gateway",
-      answer: "Streaming needs few commits. A chunk takes about twice as long to another replica as in a bare server.",
+      answer:
+        "Streaming needs few commits. A chunk takes a little over twice as long to another replica as in a bare server.",
       method:
         "An actor on PostgreSQL streams a chat answer of 300 tokens. The bare servers use `node:http`, and relay with `pg` or the NATS client.",
       figures: [
@@ -82,7 +83,7 @@ export const APPLICATIONS: Topic = {
     {
       name: "live",
       answer:
-        "A local event costs nearly three times as much as in plain XState. Remote events are faster than in socket.io, but broadcasts are slower, and cost four times the CPU time.",
+        "A local event costs two to three times as much as in plain XState. Remote events are faster than in socket.io, but broadcasts are slower, and cost three times the CPU time.",
       method: "Replicas use PostgreSQL without NATS, and socket.io its PostgreSQL adapter.",
       figures: [
         compared("CPU for a local event", "live actors", "local event, CPU", named("XState")),

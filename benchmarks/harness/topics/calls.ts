@@ -26,7 +26,7 @@ export const CALLS: Topic = {
     {
       name: "commands",
       answer:
-        "One call takes about as long as a plain request, and a fifth longer than in Moleculer. Many calls are faster than plain requests or Moleculer, but slower than batches written by hand.",
+        "One call takes about as long as a plain request, or one in Moleculer. Many calls are faster than plain requests or Moleculer, but slower than batches written by hand.",
       method:
         'A parent calls a child in another process over NATS. "In batches" publishes 64 calls at once, without deadlines, validation or errors. The handlers that wait run on 16 nodes in four processes, one at a time on each node.',
       figures: [
@@ -43,7 +43,7 @@ export const CALLS: Topic = {
     },
     {
       name: "routes",
-      answer: "They more than double the rate, and take the load off the root.",
+      answer: "They about double the rate, and take the load off the root.",
       method: "A client calls a pool of two members over NATS. Each node has its own process.",
       figures: [
         compared("Calls to a direct pool, 128 in flight", "direct pool", "128 in flight, rate", {

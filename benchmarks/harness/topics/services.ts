@@ -129,7 +129,7 @@ export const FLEETS: Topic = {
     {
       name: "fleet",
       answer:
-        "A document crosses a slow link once, and no outage or deploy restarts a device. Confinement adds about a sixth to the CPU time of a task. A task that is passed to a site's queue (linked) costs nearly twice a plain one.",
+        "A document crosses a slow link once, and no outage or deploy restarts a device. Confinement adds about a quarter to the CPU time of a task. A task that is passed to a site's queue (linked) costs about twice a plain one.",
       method:
         "The sites are simulated. Bytes count both directions, without the overhead of NATS, TCP and TLS. The CPU time of tasks is measured over real NATS.",
       figures: [

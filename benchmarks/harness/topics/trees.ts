@@ -42,7 +42,7 @@ export const TREES: Topic = {
     {
       name: "supervision",
       answer:
-        "Far more than in OTP: 4 to 10 times the memory, and 9 to 200 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000.",
+        "Far more than in OTP: 4 to 10 times the memory, and 5 to 120 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000.",
       method:
         "The children run in their supervisor's process, and have no machine unless a row says so. OTP runs `gen_server`s on one scheduler. XState's `spawn` supervises nothing. Times are the CPU time of the whole process. The idle trees have no supervisors.",
       figures: [
