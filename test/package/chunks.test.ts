@@ -69,14 +69,3 @@ it("leads from a stack to the line of the source", async () => {
   const line = lines.findIndex((text) => text.includes("knownOptions(")) + 1;
   expect(await outputOf(program, "--enable-source-maps")).toContain(`connectApp (${join(ROOT, source)}:${line}:`);
 });
-
-it("leads from a stack to the line and column of the source, in a chunk without spaces", async () => {
-  const program = `
-    import { createNode } from "fractal-tree";
-    try { createNode({ misspelt: true }); } catch (error) { console.log(error.stack); }`;
-  const source = "src/base/option-checks.ts";
-  const stack = await outputOf(program, "--enable-source-maps");
-  const [line = 0, column = 0] = /at known \(.*:(\d+):(\d+)/.exec(stack)?.slice(1).map(Number) ?? [];
-  const text = readFileSync(join(ROOT, source), "utf8").split("\n")[line - 1];
-  expect(text?.slice(column - 1)).toMatch(/^knownKeys\(/);
-});

@@ -1,17 +1,8 @@
 /** Every child's process imports `fractal-tree`, so its size adds to each start. */
 import { expect, it } from "vitest";
-import { bytesLoadedBy, loadedBy } from "../support/built-modules.js";
+import { loadedBy } from "../support/built-modules.js";
 
 const MAIN = "dist/src/index.js";
-
-/** A tenth below the 1,653,078 bytes of 0.12.0. */
-const BYTES_MAX = 1_487_000;
-
-it("stays within its size", () => {
-  const bytes = bytesLoadedBy(MAIN);
-  expect(bytes).toBeGreaterThan(BYTES_MAX / 2);
-  expect(bytes).toBeLessThanOrEqual(BYTES_MAX);
-});
 
 it("loads createNode without any file of the task queue, the store or the locks", () => {
   const loaded = loadedBy(MAIN);

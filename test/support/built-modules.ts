@@ -1,5 +1,5 @@
 /** Tells which source files the bundled package has put into its files. Paths are relative to the package. */
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { buildSync } from "esbuild";
 import { ROOT } from "../package/user-shell.js";
@@ -15,12 +15,6 @@ export function sourcesOf(file: string): readonly string[] {
 /** Returns the source files and packages that an import of `entry` loads at once. */
 export function loadedBy(entry: string): readonly string[] {
   return importsOf(entry).flatMap((file) => (isBuilt(file) ? sourcesOf(file) : file));
-}
-
-/** Returns the size of the built files that an import of `entry` loads at once. */
-export function bytesLoadedBy(entry: string): number {
-  const files = importsOf(entry).filter(isBuilt);
-  return files.reduce((bytes, file) => bytes + statSync(join(ROOT, file)).size, 0);
 }
 
 function isBuilt(file: string): boolean {
