@@ -20,9 +20,8 @@ interface HeldText {
   readonly text: string;
 }
 
-/** Each project loads the configuration again, and with it a copy of this module. An event reaches all copies. */
-const HELD = "test:held-output";
-const events: NodeJS.EventEmitter = process;
+/** Undefined until `heldOutputReporter` has started. */
+let held: HeldText[] | undefined;
 
 class HoldingWorker extends ForksPoolWorker {
   override readonly name = holdingPool.name;
@@ -43,9 +42,8 @@ class HoldingWorker extends ForksPoolWorker {
     return new Writable({
       write: (chunk: Buffer, _encoding, done): void => {
         const text = chunk.toString();
-        const hasReporter = events.listenerCount(HELD) > 0;
-        if (!hasReporter || ALWAYS_SHOWN.test(text)) process.stderr.write(text);
-        else events.emit(HELD, { files: this.#files, text } satisfies HeldText);
+        if (held === undefined || ALWAYS_SHOWN.test(text)) process.stderr.write(text);
+        else held.push({ files: this.#files, text });
         done();
       },
     });
@@ -60,12 +58,11 @@ export const holdingPool: PoolRunnerInitializer = {
 
 /** Prints the output of the failed files, or of all files after an error that belongs to none, such as a worker's crash. */
 export function heldOutputReporter(): Reporter {
-  const held: HeldText[] = [];
   return {
-    onInit: () => void events.on(HELD, (each: HeldText) => held.push(each)),
+    onInit: () => void (held = []),
     onTestRunEnd(modules, errors): void {
       const failed = new Set(modules.filter((module) => !module.ok()).map(({ moduleId }) => moduleId));
-      for (const { files, text } of held.splice(0)) {
+      for (const { files, text } of held?.splice(0) ?? []) {
         const isShown = errors.length > 0 || files.some((file) => failed.has(file));
         if (isShown) process.stderr.write(`\noutput | ${files.join(", ")}\n${text}`);
       }

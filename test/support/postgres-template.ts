@@ -6,7 +6,7 @@ import { findProgram } from "./required-programs.js";
 
 export default function setup(): (() => void) | undefined {
   const programs = findProgram("PostgreSQL");
-  if (programs === undefined) return undefined;
+  if (programs === undefined || TEMPLATE_VARIABLE in process.env) return undefined;
   const folder = serverFolder();
   initialize(programs, folder);
   // A test kills at most the server, and the operating system keeps what that has written.

@@ -40,9 +40,10 @@ async function copyPackage(library: string, folder: string): Promise<void> {
   await cp(join(library, "dist"), join(folder, "dist"), { recursive: true, filter: isRun });
 }
 
-/** Vitest calls it before the first test of a project that needs programs, and what it returns after the last one. */
-export default async function setup({ provide }: TestProject): Promise<() => Promise<void>> {
+/** Vitest global setup of each project that needs programs. The first of them compiles the programs for all. */
+export default async function setup(project: TestProject): Promise<(() => Promise<void>) | undefined> {
+  if ("programs" in project.getProvidedContext()) return undefined;
   const programs = await compilePrograms();
-  provide("programs", programs.folder);
+  project.vitest.provide("programs", programs.folder);
   return async () => programs[Symbol.asyncDispose]();
 }

@@ -2,9 +2,7 @@
 import type { TestCase, TestModule, TestProject, TestSuite } from "vitest/node";
 import { installAdvice, type ProgramName, providePrograms, whyMissing } from "./required-programs.js";
 
-export default async function setup(project: TestProject): Promise<(() => void) | undefined> {
-  // Projects inherit this setup, and one run of it serves them all.
-  if (!project.isRootProject()) return undefined;
+export default async function setup(project: TestProject): Promise<() => void> {
   await providePrograms(process.env["TEST_WITHOUT_SERVERS"] === "1" ? ["git"] : undefined);
   return () => reportSkipped(project.vitest.state.getTestModules());
 }

@@ -10,15 +10,17 @@ const { values, positionals: files } = parseArgs({
 const minutes = Number(values.minutes);
 if (!(minutes >= 0)) throw new Error(`--minutes is ${values.minutes}, but must be a number >= 0`);
 
+const FAST_TESTS = ["run", "--mode", "no-servers", "--project", "* virtual time"];
+
 const endMs = performance.now() + minutes * 60_000;
 let passed = 0;
 do {
   const seed = String(randomInt(2 ** 31));
   console.log(`TEST_SEED=${seed}`);
-  const env = { ...process.env, TEST_SEED: seed };
-  if (spawnSync("vitest", ["run", "--mode", "fast", ...files], { env, stdio: "inherit" }).status !== 0) {
+  const env = { ...process.env, TEST_SEED: seed, TEST_WHOLE: "1" };
+  if (spawnSync("vitest", [...FAST_TESTS, ...files], { env, stdio: "inherit" }).status !== 0) {
     console.error(
-      `Seed ${seed} failed. To replay it: ${["TEST_SEED=" + seed, "npm run test:fast --", ...files].join(" ")}`,
+      `Seed ${seed} failed. To replay it: ${["TEST_SEED=" + seed, "TEST_WHOLE=1 npm run test:fast --", ...files].join(" ")}`,
     );
     process.exit(1);
   }

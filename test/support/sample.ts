@@ -1,6 +1,6 @@
 /**
- * Lets a long test file run a sample of its cases in `npm test` and in the gate. `TEST_WHOLE=1` runs all of them, and
- * `npm run test:release` does that for every file that imports this module, directly or through a helper.
+ * Lets a long test file run a sample of its cases in `npm test` and in the gate. `TEST_WHOLE=1` runs all of them, as
+ * `npm run test:release` does.
  */
 import { TEST_SEED } from "./seed.js";
 

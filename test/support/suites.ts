@@ -1,14 +1,11 @@
-/**
- * Which suite each test file belongs to. The lists here name files by their kind. All other files belong to the gate, and
- * their folders and measured durations decide which of them `npm test` runs.
- */
+/** Which suite each test file belongs to, and how it runs. A file that no list names runs in the gate's slow part. */
 import { fileURLToPath } from "node:url";
 import { globSync } from "tinyglobby";
-import { type Durations, readDurations } from "./durations.js";
+import { MAIN_TESTS } from "./main-tests.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-function files(patterns: string[]): string[] {
+export function files(patterns: readonly string[]): string[] {
   return globSync(patterns, { cwd: ROOT, ignore: "**/node_modules" }).toSorted();
 }
 
@@ -17,7 +14,7 @@ export function without(all: readonly string[], ...others: (readonly string[])[]
   return all.filter((file) => !excluded.has(file));
 }
 
-export const ALL = files(["test/**/*.test.ts"]);
+const ALL = files(["test/**/*.test.ts"]);
 
 /** `npm run test:mutations`: each plants bugs, and shows that a checker finds them. */
 export const MUTATIONS = ALL.filter((file) => file.endsWith("/mutation-runs.test.ts"));
@@ -66,8 +63,8 @@ export const ON_THE_BUNDLE = [
   "test/web/gateway/page.test.ts",
 ];
 
-/** `npm run test:nats-current` runs these against a current nats-server. */
-export const ON_CURRENT_NATS = without(files(["test/nats/**/*.test.ts", "test/cli/doctor*.test.ts"]), END_TO_END);
+/** Of the release tests, these run only in `npm run test:nats-current`, against a current nats-server. */
+export const ON_CURRENT_NATS = EXHAUSTIVE.filter((file) => file.startsWith("test/nats/"));
 
 /** The gate runs these with the oldest supported XState as well as with the current one. */
 export const GATE_ON_OLDEST_XSTATE = [
@@ -84,20 +81,6 @@ export const ON_OLDEST_XSTATE = without(
   ]),
   MUTATIONS,
 );
-
-/** Long seeded runs. The gate runs them with `SAMPLES`, and `npm run test:release` runs them in full. */
-export const SAMPLED = [
-  "test/actors/shard/differential.test.ts",
-  "test/machines/barriers/properties.test.ts",
-  "test/machines/workstreams/properties.test.ts",
-  "test/schedules/simulation.test.ts",
-  "test/tree/fuzz/hostile-input.test.ts",
-  "test/machine-nodes/differential.test.ts",
-  "test/tree/node/heartbeats/detection.test.ts",
-  "test/tree/node/generated-paths.test.ts",
-];
-
-export const SAMPLES = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", GENERATED_PATHS: "covering", RUNS: "100" };
 
 /** Tests that run processes, servers or connections, or replace the process's timers. */
 const WITH_PROCESSES = files([
@@ -117,59 +100,21 @@ const WITH_PROCESSES = files([
 
 export const IN_VIRTUAL_TIME = without(ALL, WITH_PROCESSES, END_TO_END, MUTATIONS);
 
-/** The files that `.ci/run` runs. */
-export const GATE = without(ALL, RELEASE, MUTATIONS);
+/** The files in real time that cannot share a process: they replace its timers, modules or globals, or depend on them. */
+export const IN_OWN_PROCESS = files([
+  "test/app/default-log.test.ts",
+  "test/base/time/{batch,long-timers,timing-wheel}.test.ts",
+  "test/nats/{connections/half-open,ports}.test.ts",
+  "test/nodes/server-handover.test.ts",
+  "test/operations/telemetry/traces.test.ts",
+  "test/postgres/{connections/connections,untraced}.test.ts",
+  "test/tree/protocol/without-native-part.test.ts",
+  "test/web/gateway/{backoff,frameworks,options}.test.ts",
+  ...RELEASE,
+]);
 
-/**
- * The most that the durations of the files of `npm test` may add up to. Two cores run four files at once. The budget
- * leaves room for the start-up and for a slow machine within 90 s.
- */
-export const BUDGET_SECONDS = 128;
+/** The files that `npm test` runs. */
+export const MAIN = without(files(MAIN_TESTS), RELEASE, MUTATIONS);
 
-/** Users' machines and the tree are the library's main use. Their files compete as if they were this many times as quick. */
-const ADVANTAGES: Readonly<Record<string, number>> = { "machine-nodes": 24, tree: 8, machines: 8 };
-
-function advantageOf(file: string): number {
-  return ADVANTAGES[file.split("/")[1] ?? ""] ?? 1;
-}
-
-/**
- * `npm test` has a file of each group, however slow: each folder of `test` and of `test/tree`, each machine's
- * graph, the main tests of users' machines, and each real program.
- */
-const COVERED = [
-  ...new Set(GATE.map((file) => `test/${file.split("/")[1]}/**/*.test.ts`)),
-  ...new Set(
-    GATE.filter((file) => /^test\/tree\/.*\//.test(file)).map((file) => `test/tree/${file.split("/")[2]}/**/*.test.ts`),
-  ),
-  ...GATE.filter((file) => /^test\/(?:machines|tree)\/.*-paths\.test\.ts$/.test(file)),
-  "test/machine-nodes/machine-node.test.ts",
-  "test/machine-nodes/events.test.ts",
-  "test/machine-nodes/node-children.test.ts",
-  "test/nats/{operators,path-calls,pools,tasks}.test.ts",
-  "test/postgres/{actor-state,durable-commit,log,tasks-in-sql,workflows}.test.ts",
-  "test/operations/dashboard/{application,crashes,operating,singletons}.test.ts",
-].map((pattern) => files([pattern]));
-
-/** Selects the quickest file of each group, and then the quickest others that fit the budget. A new file costs nothing. */
-export function selectQuick(
-  candidates: string[],
-  durations: Durations,
-  groups: string[][],
-  budgetSeconds = BUDGET_SECONDS,
-): string[] {
-  const secondsOf = (file: string): number => durations[file] ?? 0;
-  const rankOf = (file: string): number => secondsOf(file) / advantageOf(file);
-  const ranked = candidates.toSorted((a, b) => rankOf(a) - rankOf(b));
-  const selected = new Set(groups.flatMap((group) => ranked.find((file) => group.includes(file)) ?? []));
-  let leftSeconds = [...selected].reduce((left, file) => left - secondsOf(file), budgetSeconds);
-  for (const file of without(ranked, [...selected])) {
-    if (secondsOf(file) > Math.max(leftSeconds, 0)) continue;
-    selected.add(file);
-    leftSeconds -= secondsOf(file);
-  }
-  return candidates.filter((file) => selected.has(file));
-}
-
-/** The files that `npm test` runs. `npm run test:slow` runs the rest of the gate. */
-export const QUICK = selectQuick(GATE, readDurations(), COVERED);
+/** The files that `npm run test:slow` runs. The gate runs these and the main ones. */
+export const SLOW = without(ALL, MAIN, RELEASE, MUTATIONS);
