@@ -5,8 +5,9 @@ import { PlainActor } from "../../src/statechart/plain-actor.js";
 import { SimulatedClock } from "../../src/testing/index.js";
 import { seededRandom } from "../../src/testing/world/prng.js";
 import { EVENTS, randomMachine, World } from "../actors/shard/random-machine.js";
+import { sized } from "../support/sample.js";
 
-const SEEDS = Number(process.env["FUZZ_RUNS"] ?? 60);
+const SEEDS = Number(process.env["FUZZ_RUNS"] ?? sized({ sample: 5, whole: 60 }));
 
 /** A step can be rejected only before its first action function. */
 function worldOf(seed: number): World {

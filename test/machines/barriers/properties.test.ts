@@ -1,11 +1,12 @@
 /** Barriers in random sequences of what may happen to them, against the model; and families of barriers, by what always holds. */
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { sized } from "../../support/sample.js";
 import { same } from "../log-host.js";
 import { Barriers } from "./kit.js";
 import { BarrierModel } from "./model.js";
 
-const RUNS = Number(process.env["FUZZ_RUNS"] ?? 200);
+const RUNS = Number(process.env["FUZZ_RUNS"] ?? sized({ sample: 5, whole: 200 }));
 const TIMEOUT_MS = 10;
 const NAMES = ["a", "b", "c", "d", "e"];
 

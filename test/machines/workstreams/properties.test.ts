@@ -5,11 +5,12 @@ import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { type Demand, findDeadlocks } from "../../../machines/workstreams/holdings.js";
 import { CONVERGENCE_TYPES } from "../../../machines/workstreams/requests.js";
 import { hasResult } from "../../../machines/workstreams/workstream.js";
+import { sized } from "../../support/sample.js";
 import { same } from "../log-host.js";
 import { GroupHost } from "./kit.js";
 
 const IDS = ["a", "b", "c", "d"];
-const RUNS = { numRuns: Number(process.env["FUZZ_RUNS"] ?? 150) };
+const RUNS = { numRuns: Number(process.env["FUZZ_RUNS"] ?? sized({ sample: 5, whole: 150 })) };
 
 /** `die` is from 0 to 11. */
 const ACTS: Readonly<Record<string, (host: GroupHost, id: string, die: number) => unknown>> = {

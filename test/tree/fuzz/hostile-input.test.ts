@@ -5,6 +5,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { decodeFrame } from "../../../src/tree/protocol/codec.js";
+import { sized } from "../../support/sample.js";
 import { LiveTree, SUBJECTS } from "./live-tree.js";
 import {
   anyBytesShot,
@@ -17,7 +18,7 @@ import {
 } from "./shots.js";
 import { surfaced } from "./surfaced.js";
 
-const RUNS = Number(process.env["FUZZ_RUNS"] ?? 25);
+const RUNS = Number(process.env["FUZZ_RUNS"] ?? sized({ sample: 5, whole: 25 }));
 const { FUZZ_SEED, FUZZ_PATH } = process.env;
 const REPLAY = FUZZ_SEED === undefined ? {} : { seed: Number(FUZZ_SEED), path: FUZZ_PATH ?? "" };
 const LIMIT_MS = 360_000 + RUNS * 1_000;

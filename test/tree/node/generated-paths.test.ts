@@ -3,6 +3,7 @@
  * virtual time: after each step the node is where the machine says.
  */
 import { describe, expect, it } from "vitest";
+import { sized } from "../../support/sample.js";
 import { Coverage, drive } from "./paths/drive.js";
 import type { Style, Timing } from "./paths/family.js";
 import { CHILD_IDS, pathsByEvents, pathsCovering, simplePaths } from "./paths/model.js";
@@ -29,9 +30,10 @@ const STYLES: readonly Style[] = [
   { loss: "silence", failure: "death" },
 ];
 
-const SHORTEST = process.env["GENERATED_PATHS"] === "covering" ? pathsCovering() : pathsByEvents();
+const EXTENT = process.env["GENERATED_PATHS"] ?? sized({ sample: "covering", whole: "shortest" });
+const SHORTEST = EXTENT === "covering" ? pathsCovering() : pathsByEvents();
 /** Eleven thousand paths, which take minutes: for whoever changes the machine or the runtime. */
-const SIMPLE = process.env["GENERATED_PATHS"] === "all" ? simplePaths() : [];
+const SIMPLE = EXTENT === "all" ? simplePaths() : [];
 const PLAYS = [
   ...STYLES.flatMap((style) => SHORTEST.map((path) => ({ path, style }))),
   ...SIMPLE.map((path, index) => ({ path, style: STYLES[index % STYLES.length] ?? PLAIN })),

@@ -1,5 +1,5 @@
 /**
- * No false death: a thousand runs, each from its own seed, in which a fifth of all messages is lost and every process
+ * No false death: many runs, each from its own seed, in which a fifth of all messages is lost and every process
  * stands still, again and again, for up to the stall that docs/reference/nodes.md says is forgiven.
  *
  * `SEED=17` replays one run, `RUNS=20000` makes more of them, `STALL_MS=6000` makes all stalls that long.
@@ -10,6 +10,7 @@ import { createNode, type Node, type Random } from "fractal-tree";
 import { resolveNodeOptions } from "../../../../src/tree/node/options/resolve-options.js";
 import { seededRandom, SimulatedClock, type SimulatedHost, SimulatedNetwork } from "fractal-tree/testing";
 import { memoryTransport } from "../../../../src/tree/transport/memory.js";
+import { sized } from "../../../support/sample.js";
 
 const LOSS = 0.2;
 const IDS = ["a", "b", "c", "d"];
@@ -18,7 +19,7 @@ const RUN_MS = 60_000;
 const RUNNING_MIN_MS = 5_000;
 const RUNNING_MAX_MS = 20_000;
 
-const RUNS = Number(process.env["RUNS"] ?? 1_000);
+const RUNS = Number(process.env["RUNS"] ?? sized({ sample: 100, whole: 1_000 }));
 const FIRST_SEED = Number(process.env["SEED"] ?? 1);
 const LAST_SEED = process.env["SEED"] === undefined ? RUNS : FIRST_SEED;
 const STALL_MS = process.env["STALL_MS"] === undefined ? null : Number(process.env["STALL_MS"]);
