@@ -65,8 +65,8 @@ class InspectedNode implements RunningNode {
     this.view = tree.add(core, this.#actor);
     const shownMessages = new ShownMessages();
     core.tap = {
-      carried: (from, to, messages) => {
-        for (const shown of shownMessages.of(from, to, messages)) this.#carried(from, to, shown);
+      carried: (from, to, messages, session) => {
+        for (const shown of shownMessages.of(from, to, messages, session)) this.#carried(from, to, shown);
       },
       stepped: () => {},
     };

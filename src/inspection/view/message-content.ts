@@ -5,14 +5,14 @@
  * dropped events say what they are instead, so that no event seems to arrive twice.
  */
 import { DROPPED, MACHINE_SEND, MISSED } from "../../tree/protocol/machine-events.js";
-import type { EventMessage, LineMessage, WaitingMessage } from "../../tree/protocol/messages.js";
+import type { EventMessage, LineMessage, Message, WaitingMessage } from "../../tree/protocol/messages.js";
 import { isEvents } from "../../tree/protocol/post.js";
 import { type SentEvents, sentEventsOf } from "./event-types.js";
 import { detailOf } from "./message-summary.js";
 import type { ShownMessage } from "./shown-messages.js";
 import { HINDRANCE_KINDS } from "../../../machines/node/hindrance.js";
 
-export const REPEATED = "(again)";
+const REPEATED = "(again)";
 
 export interface MessageContent {
   /** The operation, if the message names one or is a post. */
@@ -25,6 +25,11 @@ export interface MessageContent {
 /** Reads at most `eventsMax` events, and counts the others in `detail`. */
 export function contentOf({ message, isRepeated }: ShownMessage, eventsMax: number): MessageContent {
   if (isEvents(message)) return contentOfPost(message, isRepeated ? REPEATED : purposeOf(message), eventsMax);
+  const content = contentOfOther(message, eventsMax);
+  return isRepeated ? { ...content, detail: REPEATED } : content;
+}
+
+function contentOfOther(message: Message, eventsMax: number): MessageContent {
   if (message.kind === "command.waiting" || message.kind === "status.waiting")
     return { name: undefined, events: null, detail: detailOfWaiting(message) };
   if (message.kind === "command.line" || message.kind === "status.line")

@@ -29,7 +29,7 @@ import type { Children } from "../../tree/node/children/children.js";
 import type { Coordinator } from "../../tree/node/coordination/coordinator.js";
 import type { NodeCore, Tap } from "../../tree/node/core/core.js";
 import { isBuiltIn } from "../../tree/node/routing/built-in-lane.js";
-import { contentOf, type MessageContent, REPEATED } from "./message-content.js";
+import { contentOf, type MessageContent } from "./message-content.js";
 import { callIdOf, isHeartbeat, smallPayloadOf } from "./message-summary.js";
 import { type ShownMessage, ShownMessages } from "./shown-messages.js";
 
@@ -121,9 +121,9 @@ class Recording implements Tap {
     return Infinity;
   }
 
-  carried(from: string, to: string, messages: readonly (Message | UnknownMessage)[]): void {
-    this.#inspector?.carried(from, to, messages);
-    for (const shown of this.#shownMessages.of(from, to, messages)) {
+  carried(from: string, to: string, messages: readonly (Message | UnknownMessage)[], session?: string): void {
+    this.#inspector?.carried(from, to, messages, session);
+    for (const shown of this.#shownMessages.of(from, to, messages, session)) {
       if (this.#takes(shown.message)) this.#noteMessage(from, to, shown);
     }
   }
@@ -170,7 +170,7 @@ class Recording implements Tap {
     const { message } = shown;
     const { kind, seq } = message;
     const content = contentOf(shown, EVENT_TYPES_MAX);
-    const detail = this.#isRepeated(from, to, message) ? REPEATED : sendableText(content.detail);
+    const detail = sendableText(content.detail);
     const hidesPayload = !this.#node.core.options.revealPayloads || (isEvents(message) && content.events === null);
     const payload = hidesPayload ? undefined : smallPayloadOf(message); // TP4
     this.#note({
@@ -182,15 +182,6 @@ class Recording implements Tap {
       ...(detail !== "" && { detail }),
       ...(payload && { payload }),
     });
-  }
-
-  /** A session repeats what is not acknowledged in time, which must not look like a second call. */
-  #isRepeated(from: string, to: string, message: Message): boolean {
-    const callId = callIdOf(message);
-    if (callId === undefined || message.seq === 0) return false;
-    return this.#events.some(
-      ({ event }) => event.callId === callId && event.seq === message.seq && event.from === from && event.to === to,
-    );
   }
 
   #callOf(message: Message, { events }: MessageContent): Pick<RecordedEvent, "callId" | "name" | "eventTypes"> {

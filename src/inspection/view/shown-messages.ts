@@ -1,6 +1,6 @@
 /**
  * Turns the frames that a tap gets into the messages that it shows. A tap gets a frame before the session does. Without
- * this, a repeated post would look like new events, and a large post like none.
+ * this, a retransmitted call would look like a second call, a repeated post like new events, and a large post like none.
  */
 import { rememberLatest } from "../../base/remember-latest.js";
 import type { EventMessage, Message, Part, UnknownMessage } from "../../tree/protocol/messages.js";
@@ -14,7 +14,7 @@ const JOINS_MAX = 16;
 
 export interface ShownMessage {
   readonly message: Message;
-  /** It is a post that this tap has seen before, in this session or an earlier one. */
+  /** This tap has seen it before: in this session or, if it is a post, in an earlier one. */
   readonly isRepeated: boolean;
 }
 
@@ -28,6 +28,8 @@ export class ShownMessages {
   /** By path. Each process of a path numbers its posts from 1. */
   readonly #boots = new Map<string, string>();
   readonly #seenPosts = new Map<string, true>();
+  /** The sequenced messages other than posts, each by its sequence and its number in that. */
+  readonly #seenNumbers = new Map<string, true>();
   /** By link. */
   readonly #joins = new Map<string, Join>();
 
@@ -37,14 +39,17 @@ export class ShownMessages {
   }
 
   /** A split message appears once. Only a post has its body then, and only if its parts have come in order. */
-  of(from: string, to: string, messages: readonly (Message | UnknownMessage)[]): readonly ShownMessage[] {
+  of(from: string, to: string, messages: readonly (Message | UnknownMessage)[], session = ""): readonly ShownMessage[] {
     const shown: ShownMessage[] = [];
     for (const carried of messages) {
       const message = isPart(carried) ? this.#join(`${from} ${to}`, carried) : carried;
       if (message === undefined || message.kind === "unknown") continue;
       const boot = message.kind === "ready.announce" || message.kind === "init.open" ? bootOfSender(message) : null;
       if (boot !== null) rememberLatest(this.#boots, from, boot, REMEMBERED_MAX);
-      shown.push({ message, isRepeated: isEvents(message) && this.#isRepeated(from, to, message) });
+      const isRepeated = isEvents(message)
+        ? this.#isRepeatedPost(from, to, message)
+        : this.#isRetransmitted(from, session, carried.seq);
+      shown.push({ message, isRepeated });
     }
     return shown;
   }
@@ -66,15 +71,31 @@ export class ShownMessages {
     return head !== undefined && isEvents(head) ? (join?.joiner.add(part) ?? head) : head;
   }
 
-  #isRepeated(from: string, to: string, post: EventMessage): boolean {
+  #isRetransmitted(from: string, session: string, seq: number): boolean {
+    if (seq === 0) return false;
+    // A process has one sequence of broadcasts, and repeats a broadcast in the session of each child that has missed it.
+    const sequence = seq < 0 ? this.#bootOf(from) : session;
+    return wasSeen(this.#seenNumbers, `${from} ${sequence} ${seq}`);
+  }
+
+  #isRepeatedPost(from: string, to: string, post: EventMessage): boolean {
     // A hop within the thread has no number, and is shown only once.
     if (post.number === 0) return false;
-    const boot = this.#boots.get(from) ?? this.#earlierBootOf(from) ?? "";
-    rememberLatest(this.#boots, from, boot, REMEMBERED_MAX);
     // In a handover two processes have one path, so the number alone may mislead.
-    const key = [from, to, boot, post.number, post.from, post.path, post.count].join(" ");
-    const isRepeated = this.#seenPosts.has(key);
-    rememberLatest(this.#seenPosts, key, true, REMEMBERED_MAX);
-    return isRepeated;
+    const key = [from, to, this.#bootOf(from), post.number, post.from, post.path, post.count].join(" ");
+    return wasSeen(this.#seenPosts, key);
   }
+
+  #bootOf(path: string): string {
+    const boot = this.#boots.get(path) ?? this.#earlierBootOf(path) ?? "";
+    rememberLatest(this.#boots, path, boot, REMEMBERED_MAX);
+    return boot;
+  }
+}
+
+/** Adds the key, and returns whether it was there. */
+function wasSeen(seen: Map<string, true>, key: string): boolean {
+  const isKnown = seen.has(key);
+  rememberLatest(seen, key, true, REMEMBERED_MAX);
+  return isKnown;
 }

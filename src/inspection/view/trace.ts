@@ -23,11 +23,11 @@ export function traceMessages(core: NodeCore): void {
   let batch = 0;
   core.tap = {
     stepped: (event) => inspector?.stepped(event),
-    carried(from, to, messages) {
-      inspector?.carried(from, to, messages);
+    carried(from, to, messages, session) {
+      inspector?.carried(from, to, messages, session);
       batch += 1;
       const frame = { path, from, to, batch, batchSize: messages.length };
-      for (const line of shownMessages.of(from, to, messages).flatMap(linesOf)) {
+      for (const line of shownMessages.of(from, to, messages, session).flatMap(linesOf)) {
         const text = `${from} → ${to}: ${line.text}`;
         if (from === path) logger.trace({ event: "message.sent", ...frame, ...line.fields }, text);
         else logger.trace({ event: "message.received", ...frame, ...line.fields }, text);

@@ -125,7 +125,7 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
 
   receive(frame: Frame): void {
     this.#noteHeard();
-    this.#core.tap?.carried(this.#port.path, this.#core.path, frame.messages);
+    this.#core.tap?.carried(this.#port.path, this.#core.path, frame.messages, frame.session);
     this.channel?.receive(frame);
   }
 
@@ -183,7 +183,7 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
   }
 
   publish(frame: FrameLetter, ttlMs: number): boolean {
-    this.#core.tap?.carried(this.#core.path, this.#port.path, frame.messages);
+    this.#core.tap?.carried(this.#core.path, this.#port.path, frame.messages, frame.session);
     return publishFrame(this.#core, this.#port.outlet, frame, ttlMs, this.#port.hintSubject);
   }
 

@@ -91,7 +91,7 @@ export class MemberSession implements ChannelPort {
 
   receive(frame: Frame): void {
     this.heardAtMs = this.#core.now();
-    this.#core.tap?.carried(this.connection.caller, this.#core.path, frame.messages);
+    this.#core.tap?.carried(this.connection.caller, this.#core.path, frame.messages, frame.session);
     this.channel.receive(frame);
   }
 
@@ -149,7 +149,7 @@ export class MemberSession implements ChannelPort {
   }
 
   publish(frame: FrameLetter, ttlMs: number): boolean {
-    this.#core.tap?.carried(this.#core.path, this.connection.caller, frame.messages);
+    this.#core.tap?.carried(this.#core.path, this.connection.caller, frame.messages, frame.session);
     return publishFrame(this.#core, this.connection.outlet, frame, ttlMs);
   }
 

@@ -123,7 +123,7 @@ export class ChildSession implements ChannelPort, RefilledChild {
   publish(frame: FrameLetter, ttlMs: number): boolean {
     const { parent, path, observer } = this.#link;
     const { core } = parent;
-    core.tap?.carried(core.path, path, frame.messages);
+    core.tap?.carried(core.path, path, frame.messages, frame.session);
     return publishFrame(core, this.outlet, frame, ttlMs, observer?.hintSubject);
   }
 

@@ -54,7 +54,7 @@ export class Reception {
     const { frame } = decoded;
     if (this.#isOwnSign(frame)) return;
     if (frame.session === "" && frame.messages.some(isRecorded)) this.#host.core.owner?.neighbourRecords();
-    this.#host.core.tap?.carried(`${this.#host.path}.${id}`, this.#host.core.path, frame.messages);
+    this.#host.core.tap?.carried(`${this.#host.path}.${id}`, this.#host.core.path, frame.messages, frame.session);
     if (frame.session === "") return this.#receiveSessionless(id, frame);
     const speaker = link === undefined ? null : this.#speakerIn(link, frame.session);
     if (speaker === null) return this.#receiveStale(id, link, frame);
