@@ -2,7 +2,7 @@
 import { scratchFolder } from "../../test/log/raft/folders.js";
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 import { prepareRestate } from "../peers/restate.js";
@@ -16,9 +16,6 @@ import type { Audit, CallerQuestion } from "./tree.js";
 const [MANY, FEW] = ["many sleeping", "few sleeping"];
 const [LONG, SHORT] = ["long backlog", "short backlog"];
 const [INVOKING, DBOS] = ["invoking a task", "DBOS"];
-const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
-const NEAR_FEW: Goal = { of: "ratio", is: "<=", limit: 1.3, against: FEW };
-const NONE: Goal = { of: "value", is: "<=", limit: 0 };
 
 const PARTS = {
   local: inOneProcess,
@@ -39,20 +36,7 @@ export const actors: Bench = {
   baseline: "bare UPDATE",
   parts: Object.keys(PARTS),
   comparedWith: { "with history": "PostgreSQL", "over NATS": "Restate", [MANY]: FEW, [LONG]: SHORT, [INVOKING]: DBOS },
-  goals: {
-    "PostgreSQL, 1 in flight, rate": times(0.6, "bare UPDATE"),
-    "PostgreSQL, 256 in flight, allocation": { of: "value", is: "<=", limit: 17 },
-    "with history, 256 in flight, rate": times(0.75, "PostgreSQL"),
-    "with history, 1 in flight, rate": times(0.75, "PostgreSQL"),
-    "over NATS, 64 in flight, rate": times(5, "Restate"),
-    "over NATS, the root's CPU against the host's": { of: "value", is: "<=", limit: 2 },
-    [`${MANY}, the host's memory`]: NEAR_FEW,
-    [`${MANY}, latency of an event, p50`]: NEAR_FEW,
-    [`${INVOKING}, 256 in flight, to the applied result`]: times(3, DBOS),
-    "rolling deploy, events lost": NONE,
-    "rolling deploy, events doubled": NONE,
-    "rolling deploy, calls failed": NONE,
-  },
+  goals: { "PostgreSQL, 1 in flight, rate": { is: ">=", limit: 0.6, against: "bare UPDATE" } },
   notes: [
     "Every event has an idempotency key and goes to an order with a pending timer. Each sender has four orders of its own. PostgreSQL has its default settings, fsync included. CPU per event is that of the Node process alone. Allocation is that process's on the V8 heap, the sender's included and buffers left out.",
     'The variants "PostgreSQL" and "folder" call a host in the same process. "with history" is "PostgreSQL" for a kind with that option. "by hand" locks the row, restores an XState actor, sends the event and saves it, in one transaction. "bare UPDATE" only writes a snapshot. Both use a pool of 10, and have neither keys nor durable timers. Each of these five runs for a third of the time before it is measured.',

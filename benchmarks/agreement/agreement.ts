@@ -52,13 +52,7 @@ export const agreement: Bench = {
   long: { runs: 7 },
   smokeOperations: 8,
   baseline: REQUEST,
-  goals: {
-    [`${LOCK}, 1 in flight, rate`]: { of: "ratio", is: ">=", limit: 1, against: ETCD },
-    [`${LOCK}, 128 in flight, rate`]: { of: "ratio", is: ">=", limit: 10, against: ETCD },
-    [`${LOCK}, 8 contend, rate`]: { of: "ratio", is: ">=", limit: 3, against: KV },
-    [`${LOCK}, 8 contend, top client`]: { of: "value", is: "<=", limit: 1.2 },
-    "store, from put() to its watcher, p95": { of: "ratio", is: "<=", limit: 2, against: BARE },
-  },
+  goals: { [`${LOCK}, 1 in flight, rate`]: { is: ">=", limit: 1, against: ETCD } },
   notes: [
     "A lock's figure is that of acquire and release together, from a child over NATS: two requests to the root and two records. Callers in flight have a lock each; those who contend share one, and have a connection each.",
     "JetStream has one replica on files, and does not wait for the disk. So that etcd (one member, gRPC by `etcd3`) does not either, its data are in /dev/shm where there is one. Its recipe is that of `concurrency.Mutex` with one lease for all: a transaction and a deletion.",

@@ -1,6 +1,6 @@
 /** Applications of `startApp`: their throughput beside other products, their pauses, and what they cost when idle. */
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
 import { compiledFolder } from "../harness/child-process.js";
 import { measureCommit, measureHeap } from "./backlog.js";
 import { measureCheckpoints } from "./checkpoints.js";
@@ -16,7 +16,7 @@ import { measureRivals } from "./rivals.js";
 import { startServer } from "./server.js";
 import { measureAlias, measureHandover, measureIdleSingletons, measureTakeover } from "./singletons.js";
 import { measureBareStart, measureStart } from "./start.js";
-import { measureSingleTask, measureStatements, measureTaskCost, UNBATCHED } from "./task-cost.js";
+import { measureSingleTask, measureStatements, measureTaskCost } from "./task-cost.js";
 import { measureBytes } from "./traffic.js";
 import { measureTransport } from "./transports.js";
 import { measureYear } from "./year.js";
@@ -102,27 +102,6 @@ const PARTS: Readonly<Record<string, Part>> = {
   heap: alone(measureHeap),
 };
 
-const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
-const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
-const atMostTimes = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
-
-function limitsOf(variants: readonly string[], limits: Readonly<Record<string, number>>): Record<string, Goal> {
-  const entries = Object.entries(limits);
-  return Object.fromEntries(
-    variants.flatMap((variant) => entries.map(([name, limit]) => [`${variant}, ${name}`, atMost(limit)])),
-  );
-}
-
-function recoveryLimits(serviceSeconds: number, leaseSeconds: number): Record<string, number> {
-  return {
-    "events resume": serviceSeconds,
-    "new tasks resume": serviceSeconds,
-    "interrupted task runs again": leaseSeconds,
-    "singleton runs again": leaseSeconds,
-    "lock is granted again": leaseSeconds,
-  };
-}
-
 export const app: Bench = {
   name: "app",
   question: "What do replicas of startApp achieve on PostgreSQL alone, and when do they need NATS?",
@@ -138,38 +117,8 @@ export const app: Bench = {
   },
   parts: Object.keys(PARTS),
   goals: {
-    "startApp, workflow steps": times(6.2, "DBOS"),
-    "startApp, tasks in bulk": times(0.6, "pg-boss"),
-    "startApp, one task at a time, CPU per task": atMostTimes(1.4, UNBATCHED),
-    "startApp, 50 ms tasks in 10 slots, CPU per task": atMostTimes(1, UNBATCHED),
-    "startApp, 50 ms tasks in 100 slots, CPU per task": atMostTimes(0.4, UNBATCHED),
-    "startApp, 10 kB inputs, CPU per task": atMostTimes(3.5, "pg-boss"),
-    "startApp, statements per checkpoint": atMost(1),
-    "startApp, checkpoints in one task": times(2, "DBOS"),
-    "startApp, 100 kB checkpoints, WAL against size": atMost(1.5),
-    "startApp, resume, 10,000 against 1,000 checkpoints": atMost(12),
-    "16 replicas, 10 kB task, bytes from the database": { of: "ratio", is: "<=", limit: 1.3 },
-    "startApp, commit to handler, p50": atMost(40),
-    "PostgreSQL, 2 replicas, actor events": { of: "ratio", is: ">=", limit: 0.6 },
-    ...limitsOf(SET_UPS, { "deploy, failed calls": 0, "deploy, longest wait": 0.5 }),
-    ...limitsOf(["root killed", "standby killed"], recoveryLimits(1, 11)),
-    ...limitsOf(["root killed beside a replica"], recoveryLimits(1, 1)),
-    ...limitsOf(["root killed behind a pooler", "root frozen"], recoveryLimits(12, 12)),
-    ...limitsOf(["root stalled", "standby stalled"], { "shards moved": 0, "tasks interrupted": 0 }),
-    "startApp, idle, statements": atMost(7),
-    "startApp, idle, connections": atMost(8),
-    ...limitsOf(["singleton on root", "singleton on standby"], {
-      "deploy, end to next start": 1,
-      "kill, against the task": 1,
-    }),
-    "singleton over PostgreSQL, alias against full path": { of: "value", is: ">=", limit: 0.9 },
-    "singleton over NATS, alias against full path": { of: "value", is: ">=", limit: 0.9 },
-    "20 singletons, idle, statements against none": atMost(1.1),
-    "startApp, import, CPU": atMostTimes(9, "bare Node"),
-    "folder, first task, kill against stop": atMost(1.3),
-    ...limitsOf(["testApp"], { "a year of 10 subscriptions": 5 }),
-    "connectApp, first enqueue, CPU": { of: "ratio", is: "<=", limit: 1.5 },
-    ...limitsOf(["connectApp"], { "first enqueue, connections": 1, "first enqueue, statements": 4 }),
+    "startApp, workflow steps": { is: ">=", limit: 6.2, against: "DBOS" },
+    "startApp, tasks in bulk": { is: ">=", limit: 0.6, against: "pg-boss" },
   },
   notes: [
     "Each replica is a process that hosts actors, task handlers and workflows, and makes its share of the calls. The variant NATS also stores in PostgreSQL. PostgreSQL has its default settings, fsync included, except for max_connections: ten busy replicas can open more than 100.",

@@ -18,7 +18,7 @@ import {
   untilDrained,
 } from "./throughput.js";
 
-export const UNBATCHED = "Graphile Worker without batching";
+const UNBATCHED = "Graphile Worker without batching";
 
 interface Load {
   readonly name: string;

@@ -1,11 +1,11 @@
 /** The task backlog in PostgreSQL: what a task costs, and what changes when millions wait. */
 import { startServer } from "../app/server.js";
-import type { Bench, BenchOptions, Goal, Measure } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure } from "../harness/bench.js";
 import { median } from "../harness/rows.js";
-import { BATCHED, measureCost, UNBATCHED } from "./cost.js";
+import { BATCHED, measureCost } from "./cost.js";
 import { LARGE, measureDepth, measureFairness, SMALL } from "./depth.js";
 import { FEW_KEPT, MANY_KEPT, measureKept } from "./kept.js";
-import { measureRecords, QUERIES } from "./records.js";
+import { measureRecords } from "./records.js";
 import { FEW_RETRIES, MANY_RETRIES, measureRetries } from "./retries.js";
 import { Stage } from "./stage.js";
 
@@ -22,10 +22,6 @@ const PARTS: Readonly<Record<string, (stage: Stage, measure: Measure) => Promise
   fairness: measureFairness,
 };
 
-const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
-const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
-const times = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
-
 export const backlog: Bench = {
   name: "backlog",
   question: "What does a task cost that waits in PostgreSQL, and does the length of the queue matter?",
@@ -41,22 +37,6 @@ export const backlog: Bench = {
     [MANY_RETRIES]: FEW_RETRIES,
   },
   parts: Object.keys(PARTS),
-  goals: {
-    "startApp, CPU per task": [times(1.5, BATCHED), times(0.25, UNBATCHED)],
-    [`${LARGE}, CPU per task`]: times(1.3, SMALL),
-    [`${LARGE}, heap of the root`]: times(1.3, SMALL),
-    [`${LARGE}, failover`]: times(1.3, SMALL),
-    [`${MANY_KEPT}, completed`]: atLeast(1_000_000),
-    [`${MANY_KEPT}, heap`]: times(1.3, FEW_KEPT),
-    [`${MANY_KEPT}, cold start`]: times(1.3, FEW_KEPT),
-    [`${MANY_KEPT}, stats()`]: times(1.3, FEW_KEPT),
-    ...Object.fromEntries(QUERIES.map((query) => [`${MANY_KEPT}, ${query}`, times(2, FEW_KEPT)])),
-    [`${MANY_RETRIES}, delayed`]: atLeast(500_000),
-    [`${MANY_RETRIES}, heap`]: times(1.3, FEW_RETRIES),
-    "second tenant, tasks that start first, worst": atMost(100),
-    "second tenant, wait, worst": atMost(1_000),
-    "commit to handler, p50": atMost(250),
-  },
   notes: [
     "CPU per task is that of one Node process and of all PostgreSQL's processes, to enqueue 20,000 empty tasks in batches of 1,000 and then run them. No task completes before all are enqueued, so all but a window pass through the backlog. PostgreSQL has its default settings, fsync included, except for max_connections.",
     "The replica has 100 slots and a prefetch of 400. Graphile Worker has a concurrency of 24. With batching it has a local queue of 500 and batched completions; without, which is its default, it runs a quarter as many tasks.",

@@ -15,7 +15,7 @@ export interface Queue {
 }
 
 export const BATCHED = "Graphile Worker with batching";
-export const UNBATCHED = "Graphile Worker without batching";
+const UNBATCHED = "Graphile Worker without batching";
 
 const GRAPHILE = new URL("graphile-process.ts", import.meta.url);
 

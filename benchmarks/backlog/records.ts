@@ -5,7 +5,7 @@ import { FEW_KEPT, keep, MANY_KEPT } from "./kept.js";
 import type { Replica } from "./replica.js";
 import type { Stage } from "./stage.js";
 
-export const QUERIES = ["lookup by id", "last minute's tasks", "page of a rare type"] as const;
+const QUERIES = ["lookup by id", "last minute's tasks", "page of a rare type"] as const;
 
 const CALLS = { smoke: 1, short: 21, long: 101 };
 const INPUT_BYTES = 2_000;

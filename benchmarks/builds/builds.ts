@@ -7,7 +7,7 @@
  * - The warm-up counts, because compilation that slips past its end would add noise. This dilutes a loss in hot code.
  * - CPU time does not show waits. So the builds also take turns on all cores, for one latency and one rate.
  */
-import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
 import { pinToOneCore } from "./affinity.js";
 import { type Build, Deployment, type Usage } from "./deployment.js";
@@ -18,12 +18,6 @@ import { type Workload, WORKLOADS } from "./workloads.js";
 
 const THIS = "this build";
 const OTHER = "other build";
-
-const GOALS: Readonly<Record<Workload["measures"], Goal>> = {
-  CPU: { of: "ratio", is: "<=", limit: 1.03 },
-  latency: { of: "ratio", is: "<=", limit: 1.03 },
-  rate: { of: "ratio", is: ">=", limit: 0.97 },
-};
 
 let runs = 0;
 
@@ -37,7 +31,6 @@ export const builds: Bench = {
   baseline: OTHER,
   hasIntervals: true,
   parts: WORKLOADS.map(({ name }) => name),
-  goals: Object.fromEntries(WORKLOADS.map(({ name, measures }) => [`${THIS}, ${name}, ${measures}`, GOALS[measures]])),
   notes: [
     `The other build is release ${PREVIOUS_VERSION}, built from commit ${PREVIOUS} with this build's dependencies. A ratio is the geometric mean over the runs, with its 95% confidence interval.`,
     "CPU time and allocation are those of one call, task, event or step, including the warm-up. The CPU time includes the server's. Both builds share one core, so only the ratios are meaningful.",

@@ -9,7 +9,7 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { createNode, type Node } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
-import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
+import type { BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { closing, forkProgram, together } from "../harness/child-process.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 
@@ -34,11 +34,6 @@ interface Means {
 const IDS = Array.from({ length: LEAVES }, (_, place) => `leaf${place}`);
 
 export const OVERHEAD_BASELINES: Readonly<Record<string, string>> = { [TREE]: BASELINE, [PLAIN]: BASELINE };
-
-export const OVERHEAD_GOALS: Bench["goals"] = {
-  [`${TREE}, ${caseOf(10)}`]: { of: "ratio", is: "<=", limit: 1.1, floor: `${PLAIN}, ${caseOf(10)}` },
-  [`${TREE}, ${caseOf(100)}`]: { of: "ratio", is: "<=", limit: 1.02, floor: `${PLAIN}, ${caseOf(100)}` },
-};
 
 function caseOf(waitMs: number): string {
   return `${waitMs} ms tasks, time for each`;

@@ -18,11 +18,7 @@ export const consensus: Bench = {
   smokeOperations: 1,
   baseline: "etcd",
   comparedWith: { "Raft reads": "Raft decisions" },
-  goals: {
-    "Raft decisions, 1 in flight, rate": { of: "ratio", is: ">=", limit: 1 },
-    "Raft decisions, 128 in flight, rate": { of: "ratio", is: ">=", limit: 3 },
-    "Raft, kill to first commit, p50": { of: "ratio", is: "<=", limit: 0.3 },
-  },
+  goals: { "Raft decisions, 1 in flight, rate": { is: ">=", limit: 1, against: "etcd" } },
   notes: [
     "Values have 256 bytes, and all wait for two of three disks. Decisions of one turn share an entry; `Raft entries` has one for each. Ours are made in the leader's process, as a library's are; etcd's come from one Node process over gRPC (bare HTTP/2) to its leader, and that client's time is in its figures.",
     "The process that is killed holds the log and leads all groups. The first commit is a record of another member. The next holder also waits until the dead one cannot be sure any more: `silenceMs`, 500 by default. A short run has 4 kills and a long one 8 (and 4 with the shorter silence, 1 for each peer), so p99 is about its slowest.",

@@ -6,7 +6,7 @@ import { PATIENCE_MS } from "../../test/support/patience.js";
 import type { Reading } from "../harness/bench.js";
 import { closing } from "../harness/child-process.js";
 
-export const RETURN = "only child's return to the first answer";
+const RETURN = "only child's return to the first answer";
 
 export async function measureReturn(servers: string): Promise<readonly Reading[]> {
   await using transport = closing(await connectNats({ servers, tree: "bench" }));

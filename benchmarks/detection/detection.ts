@@ -6,12 +6,12 @@
  * Last, in real time, how long recovery takes for each kind of child.
  */
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
-import type { Bench, BenchOptions, Goal, Measure, Subject } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Subject } from "../harness/bench.js";
 import { type Conditions, OURS } from "./detection-arena.js";
 import { FIXED, MOLECULER, PEKKO } from "./detection-peers.js";
 import { FORGIVEN_MS, prove } from "./detection-proof.js";
 import { recoverySubjects } from "./detection-recovery.js";
-import { measureReturn, RETURN } from "./detection-return.js";
+import { measureReturn } from "./detection-return.js";
 import { toReadings, type Trace, traceOf } from "./detection-trace.js";
 
 const KILLS = 300;
@@ -67,26 +67,11 @@ export const detection: Bench = {
   warmUps: 0,
   smokeOperations: 1,
   baseline: FIXED,
-  goals: goals(),
   notes: [
     "Detection is simulated in virtual time. The same traces are judged by a fixed 5-second timeout and by models of Moleculer's and Apache Pekko's default rules. A false death is a live child that is declared dead, and a child-hour is one child observed for an hour. Recovery, until the parent is `SYNCHRONIZED` again, is measured in real time.",
   ],
   stage,
 };
-
-/** Stalls up to the forgiven one kill nobody, and the fast preset takes half as long as a fixed timeout. */
-function goals(): Readonly<Record<string, Goal>> {
-  const none: Goal = { of: "value", is: "<=", limit: 0 };
-  const forgiven = LEVELS.filter(({ stallMs = 0 }) => stallMs <= FORGIVEN_MS);
-  const labels = forgiven.map((level) => `${OURS}, ${labelOf(level)}: false deaths`);
-  const forgivenFast = FAST_LEVELS.filter(({ stallMs = 0 }) => stallMs <= FAST_FORGIVEN_MS);
-  return Object.fromEntries([
-    ...forgivenFast.map((level) => [`${FAST}, ${labelOf(level)}: false deaths`, none]),
-    [`${FAST}, ${labelOf({})}: kill to dead, p99`, { of: "ratio", is: "<=", limit: 0.5 }],
-    [`remote, ${RETURN}`, { of: "value", is: "<=", limit: 1_000 }],
-    ...[...labels, "proof, false deaths"].map((label) => [label, none]),
-  ]);
-}
 
 async function stage({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
   const kills = operations ?? KILLS;

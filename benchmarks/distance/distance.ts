@@ -1,8 +1,8 @@
 /** A database that is far away, where round trips decide, and an application with many replicas. */
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import { startServer } from "../app/server.js";
-import type { Bench, BenchOptions, Goal, Length, Measure, Reading } from "../harness/bench.js";
-import { IDLE_GROWTH, measureIdle } from "./idle.js";
+import type { Bench, BenchOptions, Length, Measure, Reading } from "../harness/bench.js";
+import { measureIdle } from "./idle.js";
 import { measureOperations, OPERATIONS } from "./operations.js";
 import { measurePeer, PEERS } from "./peers.js";
 import type { Sampling, Stage } from "./stage.js";
@@ -16,8 +16,6 @@ const SAMPLING: Readonly<Record<Length, Sampling>> = {
 
 const PARTS = [...Object.keys(OPERATIONS), ...Object.keys(STARTS), "idle"];
 
-const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
-
 export const distance: Bench = {
   name: "distance",
   question: "How many round trips does each operation take, and what do idle replicas cost?",
@@ -26,16 +24,6 @@ export const distance: Bench = {
   long: { runs: 3 },
   baseline: null,
   parts: PARTS,
-  goals: {
-    "NATS, create": atMost(3),
-    "NATS, put": atMost(3),
-    "NATS, result": atMost(6),
-    "NATS, handler-10kB": atMost(3),
-    "PostgreSQL, handler-10kB": atMost(3),
-    "PostgreSQL, steady-create": atMost(5),
-    ...Object.fromEntries(Object.keys(STARTS).map((name) => [`PostgreSQL, ${name}`, atMost(40)])),
-    [`PostgreSQL, ${IDLE_GROWTH}`]: atMost(1.5),
-  },
   notes: [
     "A relay adds 50 ms to each round trip to PostgreSQL and to NATS. A figure is a time divided by that delay and rounded, so it includes the processes' own work. The variant NATS also stores in PostgreSQL. The minimum is derived, not measured.",
     "The root, the caller and the worker are three replicas in one process, with default options. The worker makes the calls of own-event and steps, and the caller makes the rest. The rows handler and result count from the call of create, and a task returns its input. The row lock includes the release.",

@@ -10,7 +10,7 @@ import type { Stage } from "./stage.js";
 const FULL = { counts: [2, 4, 8, 16], settleMs: 6_000, windowMs: 10_000 };
 const SMOKE = { counts: [1, 2], settleMs: 0, windowMs: 500 };
 
-export const IDLE_GROWTH = "idle bytes read, most replicas against fewest";
+const IDLE_GROWTH = "idle bytes read, most replicas against fewest";
 
 export async function measureIdle(stage: Stage): Promise<Reading[]> {
   const { counts, settleMs, windowMs } = stage.isSmoke ? SMOKE : FULL;

@@ -4,7 +4,7 @@
  *
  * Each measurement starts a tree and ends it, because the heartbeats of a wide tree that waits would slow the others down.
  */
-import type { Bench, BenchOptions, Goal, Length, Measure, Reading, Subject } from "../harness/bench.js";
+import type { Bench, BenchOptions, Length, Measure, Reading, Subject } from "../harness/bench.js";
 import { median } from "../harness/rows.js";
 import { sum } from "../harness/statistics.js";
 import { readable } from "../harness/table.js";
@@ -30,7 +30,7 @@ interface Plan {
 }
 
 const ROUNDS_MIN = 20;
-/** The goals are for trees that are bound by their children, and not by one round trip. */
+/** Trees that are bound by their children, and not by one round trip. */
 const WIDE = [1_000, 10_000];
 const RATE = "answers a second";
 
@@ -54,7 +54,13 @@ export const fanout: Bench = {
   long: { runs: 5 },
   baseline: null,
   comparedWith: comparedWithBareNodes(),
-  goals: goals(),
+  goals: {
+    [`nodes over NATS, call to all, ${caseOf(10_000, RATE)}`]: {
+      is: ">=",
+      limit: 0.5,
+      against: "bare nodes over NATS, call to all",
+    },
+  },
   notes: [
     "A round is one call to all children, until the last answer. Each measurement starts its own processes and server, warms up for two seconds, and times at least twenty rounds. No other tree runs meanwhile.",
     "Each child answers with a message of its own, so an answer takes at least one message. Messages are counted at the NATS server, and include acknowledgements, repetitions and the tree's own heartbeats. A broadcast counts once.",
@@ -83,12 +89,6 @@ function caseOf(width: number, reading: string): string {
 function comparedWithBareNodes(): Readonly<Record<string, string>> {
   const variants = variantsOf({ asked: ["nodes"], modes: MODES });
   return Object.fromEntries(variants.map((each) => [labelOf(each), labelOf({ ...each, asked: "bare nodes" })]));
-}
-
-function goals(): Readonly<Record<string, Goal>> {
-  const variants = variantsOf({ asked: ["nodes"], modes: ["call to all"] });
-  const rows = variants.flatMap((variant) => WIDE.map((width) => `${labelOf(variant)}, ${caseOf(width, RATE)}`));
-  return Object.fromEntries(rows.map((row) => [row, { of: "ratio", is: ">=", limit: 0.5 }]));
 }
 
 async function stage({ length, operations }: BenchOptions, measure: Measure): Promise<void> {

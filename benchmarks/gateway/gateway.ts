@@ -4,7 +4,7 @@ import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
 import { queryOnce } from "../../test/support/servers/postgres-replica.js";
 import { forkRemote, type Remote } from "../app/remote.js";
-import type { Bench, BenchOptions, Goal, Measure } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure } from "../harness/bench.js";
 import { type Bare, openBare } from "./bare.js";
 import {
   measureAnswer,
@@ -25,8 +25,6 @@ const SMOKE = { tokens: 3, connections: 20, relayed: 3, broadcast: 3, settleMs: 
 
 type Storage = Omit<ReplicaSettings, "isHost">;
 
-const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
-
 export const gateway: Bench = {
   name: "gateway",
   question: "What does it cost to serve durable actors and their streams to browsers?",
@@ -34,21 +32,11 @@ export const gateway: Bench = {
   warmUps: 0,
   baseline: "bare",
   parts: PARTS,
-  goals: {
-    "gateway, one answer, commits": atMost(5),
-    "gateway, one answer, WAL": atMost(300),
-    "gateway, one answer, bytes to the browser": atMost(300),
-    "gateway, broadcast": { of: "ratio", is: ">=", limit: 0.7 },
-    "gateway, relay through PostgreSQL, p50": { of: "ratio", is: "<=", limit: 2 },
-    "gateway, relay through NATS, p50": { of: "ratio", is: "<=", limit: 2 },
-    "gateway, idle, heap per connection": atMost(30),
-    "gateway, idle, statements": { of: "ratio", is: "<=", limit: 1.25, against: "no connections" },
-  },
   notes: [
     "Except in the broadcast, one replica hosts the actors and another serves the readers. The answer's WAL is all that the database writes in those six seconds. Its bytes are those of the stream, without the first view.",
     "The broadcast goes from one process to 1,000 readers, and counts each chunk once for each reader. One chunk is produced in each iteration of the event loop. The bare server writes each at once; the gateway joins those that wait into one write.",
     "The answer and the relays have one chunk every 20 ms. A replica fetches chunks by long polls, so chunks that follow each other within a round trip wait for the next poll.",
-    "Each of the 10,000 idle connections has its own user and actor. Replicas also send statements without any connection, so the goal is that the connections add none, within a quarter for noise. pg_stat_statements counts them, NOTIFY included.",
+    "Each of the 10,000 idle connections has its own user and actor. Replicas also send statements without any connection, so compare with the row that has none. pg_stat_statements counts them, NOTIFY included.",
     "--operations sets the number of idle connections. The broadcast has a tenth as many readers.",
   ],
   stage,

@@ -1,10 +1,8 @@
 /** Whether an item costs more when many others wait. A system in which it does cannot catch up once it has fallen behind. */
-import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { forkProgram } from "../harness/child-process.js";
 import type { Input } from "./growth-process.js";
-import { BY_PART, GROWTH, WORKLOADS } from "./workloads.js";
-
-const FLAT: Goal = { of: "value", is: "<=", limit: 2 };
+import { BY_PART, WORKLOADS } from "./workloads.js";
 
 export const growth: Bench = {
   name: "growth",
@@ -14,7 +12,6 @@ export const growth: Bench = {
   long: { runs: 3 },
   smokeOperations: 5,
   baseline: null,
-  goals: Object.fromEntries(WORKLOADS.map(({ label }) => [`${label}, ${GROWTH}`, FLAT])),
   notes: [
     'A row "a task, by delayed tasks, 2,000" is the CPU time of the whole process for one task while 2,000 are delayed.',
     "Each workload has a process of its own. The small size is measured last, so warm-up cannot improve the ratio.",

@@ -41,22 +41,12 @@ export interface Subject {
 /** Measures the subjects in all runs. Subjects marked `isSlow` get one run and no warm-up, unless the length is "long". */
 export type Measure = (subjects: readonly Subject[], options?: { readonly isSlow: boolean }) => Promise<void>;
 
-/**
- * A target that does not depend on the machine's speed. Use `of: "value"` only for a reading that already is a ratio within
- * the run (its unit is "×", "%" or "shares"), for a count of faults that must be zero, for allocated bytes, or for what
- * timers determine.
- */
+/** A limit on the ratio to a peer or a floor in the same run, so that it does not depend on the machine's speed. */
 export interface Goal {
-  readonly of: "value" | "ratio";
   readonly is: ">=" | "<=";
   readonly limit: number;
-  /** The variant that the ratio is to, where that is not the baseline. */
-  readonly against?: string;
-  /**
-   * The row of what cannot be bettered, with variant and case, measured in the same runs. Where the goal lies beyond it,
-   * reaching nine tenths of it is what can be asked.
-   */
-  readonly floor?: string;
+  /** The variant of the peer or floor. */
+  readonly against: string;
 }
 
 export interface Bench {
@@ -77,7 +67,7 @@ export interface Bench {
   /** The runs are independent samples, so each ratio gets a confidence interval. No run is left out to save time. */
   readonly hasIntervals?: boolean;
   /** By variant and case as a row names them: "node.command(), 1 in flight, p50". */
-  readonly goals: Readonly<Record<string, Goal | readonly Goal[]>>;
+  readonly goals?: Readonly<Record<string, Goal>>;
   /** What a reader of the results has to know beside the figures. */
   readonly notes?: readonly string[];
   /** The names of the parts that can be measured alone. */

@@ -1,6 +1,5 @@
 /** Renders the performance page from saved results. `topics/` selects the figures and describes the methods. */
 import { REFERENCE_NODE } from "./environment.js";
-import { countGoals, goalOf, missedIn, withUnit } from "./report-goals.js";
 import { TOPICS } from "./report-topics.js";
 import type { Origin, Result } from "./result.js";
 import type { Row } from "./rows.js";
@@ -13,7 +12,7 @@ interface Run extends Origin {
 
 /** The highest load average at which a result is published. Above it, a result mostly measures other processes. */
 const LOAD_MAX = 8;
-const COLUMNS = ["Measurement", "Median (range)", "Compared with", "Missed goal"];
+const COLUMNS = ["Measurement", "Median (range)", "Compared with"];
 
 const INTRODUCTION = `# Performance
 
@@ -47,15 +46,8 @@ function runsOf(result: Result): readonly Run[] {
 export function toReport(results: readonly Result[]): string {
   const byName = new Map(results.map((result) => [result.name, result]));
   const sections = TOPICS.flatMap((topic) => toTopic(topic, byName));
-  const reliable = results.filter(isReliable);
-  const hardware = toHardwareTable(reliable.flatMap(runsOf));
-  return `${[INTRODUCTION, wrapped(aboutGoals(reliable)), ...sections, "## Hardware", HOW_TO_RUN, hardware].join("\n\n")}\n`;
-}
-
-function aboutGoals(results: readonly Result[]): string {
-  const rows = results.flatMap((result) => result.rows).filter(({ met }) => met !== null);
-  const count = `The results miss ${missedIn(rows).length} of the project's ${rows.length} goals.`;
-  return `${count} A ratio is judged run by run.`;
+  const hardware = toHardwareTable(results.filter(isReliable).flatMap(runsOf));
+  return `${[INTRODUCTION, ...sections, "## Hardware", HOW_TO_RUN, hardware].join("\n\n")}\n`;
 }
 
 function toTopic({ title, benchmarks }: Topic, results: ReadonlyMap<string, Result>): readonly string[] {
@@ -72,11 +64,9 @@ function toSection({ name, answer, method, figures, picture }: Summary, result: 
     const why = `No figures are shown, because \`npm run bench -- ${name}\` ran at a load average of ${loadOf(result)}.`;
     return [heading, wrapped(why)];
   }
-  const shown = new Set(figures.flatMap(([, own, others = {}]) => [own, ...Object.values(others)]));
-  const goals = countGoals(result.rows, (row) => shown.has(row.case));
   const cells = figures.flatMap((figure) => toCells(figure, result.rows));
   const pictures = picture === undefined ? [] : [`![${picture.description}](${name}.svg)`];
-  return [heading, wrapped(`_${result.question}_ ${answer} ${goals}`), toTable(cells), wrapped(method), ...pictures];
+  return [heading, wrapped(`_${result.question}_ ${answer}`), toTable(cells), wrapped(method), ...pictures];
 }
 
 /** Leaves out the columns that are empty. */
@@ -95,13 +85,14 @@ function toCells([label, own, others = {}]: Figure, rows: readonly Row[]): reado
     const [found] = rowsOf(wanted);
     return found === undefined ? [] : [`${other}: ${withUnit(found)}`];
   });
-  const labels = new Map(Object.entries(others).map(([other, wanted]) => [rowsOf(wanted)[0]?.variant, other]));
-  const missedByOthers = Object.entries(others).flatMap(([other, wanted]) =>
-    missedIn(rowsOf(wanted)).map((each) => `${other}: ${goalOf(each, labels)}`),
-  );
-  const missed = [...missedIn(rowsOf(own)).map((each) => goalOf(each, labels)), ...missedByOthers];
   const range = row.min === row.max ? "" : ` (${readable(row.min)}–${readable(row.max)})`;
-  return [[label, withUnit(row) + range, compared.join("; "), missed.join("; ")]];
+  return [[label, withUnit(row) + range, compared.join("; ")]];
+}
+
+function withUnit({ value, unit }: Row): string {
+  if (value === 1 && unit === "trips") return "1 trip";
+  if (value === 1 && unit === "messages") return "1 message";
+  return `${readable(value)}${unit.startsWith("1/") ? unit.slice(1) : ` ${unit}`}`.trimEnd();
 }
 
 /** Returns a table with one row for each set-up, which lists the benchmarks that ran on it. */

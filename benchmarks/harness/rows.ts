@@ -19,8 +19,6 @@ export interface Row {
   readonly interval?: Interval;
   readonly goal: string | null;
   readonly met: boolean | null;
-  /** Which part of its goal's floor it reaches, 1 being all of it. */
-  readonly ofFloor?: number;
   readonly min: number;
   readonly max: number;
   readonly runs: number;
@@ -28,30 +26,17 @@ export interface Row {
 
 export type RowSource = Pick<Bench, "name" | "baseline" | "comparedWith" | "goals" | "hasIntervals">;
 
-/** For each variant and case a row for each of its goals, and one for the baseline if no goal is about that. */
+/** Returns one row for each variant and case. A row with a goal is compared with the variant that the goal names. */
 export function toRows(bench: RowSource, readings: readonly TakenReading[]): readonly Row[] {
   const groups = new Map<string, TakenReading[]>();
   for (const reading of readings) {
     const key = keyOf(reading.variant, reading.case);
     groups.set(key, [...(groups.get(key) ?? []), reading]);
   }
-  const byLabel = new Map([...groups.values()].map((group) => [labelOf(group), group]));
-  const rowOf = (group: Group, goal: Goal | null): Row =>
-    toRow(bench, group, goal, comparedWith(bench, groups, group, goal));
-  return [...groups.values()].flatMap((group) =>
-    goalsOf(bench, group).map((goal) => {
-      const row = rowOf(group, goal);
-      const floor = byLabel.get(goal?.floor ?? "");
-      return goal === null || floor === undefined ? row : besideFloor(goal, row, rowOf(floor, goal));
-    }),
-  );
-}
-
-/** A floor is the least where less is better, and the most where more is. */
-function besideFloor({ of, is }: Goal, row: Row, floor: Row): Row {
-  const [reached, limit] = [row[of], floor[of]];
-  if (reached === null || limit === null) return row;
-  return { ...row, ofFloor: rounded(is === ">=" ? reached / limit : limit / reached) };
+  return [...groups.values()].map((group) => {
+    const goal = bench.goals?.[labelOf(group)] ?? null;
+    return toRow(bench, group, goal, comparedWith(bench, groups, group, goal));
+  });
 }
 
 function keyOf(variant: string, name: string): string {
@@ -59,12 +44,6 @@ function keyOf(variant: string, name: string): string {
 }
 
 type Group = readonly TakenReading[];
-
-function goalsOf(bench: RowSource, group: Group): readonly (Goal | null)[] {
-  const given = bench.goals[labelOf(group)] ?? [];
-  const goals = "of" in given ? [given] : given;
-  return goals.some(({ against }) => against === undefined) ? goals : [null, ...goals];
-}
 
 function labelOf([first]: Group): string {
   if (first === undefined) return "";
@@ -104,8 +83,8 @@ function toRow(bench: RowSource, group: Group, goal: Goal | null, compared: Comp
     unit,
     against: compared?.against ?? null,
     ...roundedRatio(estimate),
-    goal: goal === null ? null : `${goal.of} ${goal.is} ${goal.limit}`,
-    met: goal === null ? null : isMet(goal, goal.of === "ratio" ? ratio : value),
+    goal: goal === null ? null : `ratio ${goal.is} ${goal.limit}`,
+    met: goal === null ? null : isMet(goal, ratio),
     min: rounded(Math.min(...values)),
     max: rounded(Math.max(...values)),
     runs: values.length,
@@ -131,7 +110,7 @@ function toThousandths(value: number): number {
 }
 
 /** Returns the labels of the goals that have no row, because the run did not measure them. */
-export function missing({ goals }: Pick<Bench, "goals">, rows: readonly Row[]): readonly string[] {
+export function missing({ goals = {} }: Pick<Bench, "goals">, rows: readonly Row[]): readonly string[] {
   const cases = new Set(rows.map((row) => row.case));
   return Object.keys(goals).filter((label) => !cases.has(label));
 }

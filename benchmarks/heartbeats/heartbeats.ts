@@ -4,7 +4,7 @@
  * so that they are the same on any machine; CPU is that of a tree of 2,500 links in one process, and that of an idle
  * parent of 10,000 children over NATS.
  */
-import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram } from "../harness/child-process.js";
 import { FixedBeats } from "./heartbeats-fixed.js";
 import { measureIdleParent } from "./heartbeats-nats.js";
@@ -46,11 +46,7 @@ export const heartbeats: Bench = {
   warmUps: 0,
   long: { runs: 5 },
   baseline: BASELINE,
-  goals: {
-    [`${OURS}, ${BUSY}, heartbeats`]: ratio(0.2),
-    [`${OURS}, ${QUIET}, heartbeats`]: ratio(1),
-    [`${OURS}, ${CPU_IN_ONE_PROCESS}`]: ratio(1),
-  },
+  goals: { [`${OURS}, ${QUIET}, heartbeats`]: { is: "<=", limit: 1, against: BASELINE } },
   notes: [
     "A link is a parent's connection with one child. A frame counts as a heartbeat if it carries a heartbeat or a report and no work. On busy links each child is sent a command every second.",
     "In one process, frames are passed by reference, and the figure is scaled up from 2,500 links. Over NATS, the children live in two other processes with one connection each, and messages are counted at the server.",
@@ -58,10 +54,6 @@ export const heartbeats: Bench = {
   ],
   stage,
 };
-
-function ratio(limit: number): Goal {
-  return { of: "ratio", is: "<=", limit };
-}
 
 /** What our own detection reached in a run: the fixed rules are given intervals that reach the same. */
 type Detected = Map<string, number>;

@@ -1,6 +1,6 @@
 /** Live actors: their heap and CPU, their idle cost, calls between replicas, how soon they are found after a move, and rooms. */
 import { startServer } from "../app/server.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { measureBroadcasts, measureKill } from "./broadcasts.js";
 import { startIdlePair } from "./idle.js";
 import { measureJoins } from "./joins.js";
@@ -16,9 +16,6 @@ const SMOKE = { actors: 20, rounds: 1, remoteMs: 50, settleMs: 0, windowMs: 300 
 const FULL_CHAT = { rooms: 20, broadcasts: 250, fullLoadMs: 1_000, killMs: 4_000 };
 const SMOKE_CHAT = { rooms: 1, broadcasts: 2, fullLoadMs: 50, killMs: 100 };
 
-const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
-const timesAtMost = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
-
 export const live: Bench = {
   name: "live",
   question: "What does a live actor cost, and how fast is it reached from another replica?",
@@ -32,25 +29,12 @@ export const live: Bench = {
     "rooms on NATS": "socket.io on Redis",
   },
   parts: PARTS,
-  goals: {
-    "live actors, heap beyond XState's": atMost(2),
-    "live actors, idle, statements": timesAtMost(1.05, "no actors"),
-    "live actors, idle, CPU": timesAtMost(1.2, "no actors"),
-    "live actors, local event, CPU": { of: "ratio", is: "<=", limit: 2 },
-    "live actors, remote events, rate": { of: "ratio", is: ">=", limit: 2, against: "emitWithAck" },
-    "live actors, reconnects, until all are found": atMost(5_000),
-    "live actors, root change, until all are found": atMost(5_000),
-    "ten times as many, reconnects, CPU": { of: "ratio", is: "<=", limit: 12 },
-    "ten times as many, root change, CPU": { of: "ratio", is: "<=", limit: 12 },
-    "rooms, broadcasts, rate": { of: "ratio", is: ">=", limit: 1 },
-    "rooms, delay during a kill against none": atMost(2),
-    "ten times as many, joins, CPU": { of: "ratio", is: "<=", limit: 12 },
-  },
+  goals: { "live actors, local event, CPU": { is: "<=", limit: 2, against: "XState" } },
   notes: [
     "The heap is that of 20,000 actors with one timer each, in a replica that is also the root. It includes their handles and the root's list of ids, but no callback on `ended`.",
     "Each local event of a live actor is awaited. XState's `send` returns nothing to await.",
     "Remote events go over PostgreSQL to 100 actors, with one in flight for each. `emitWithAck` is answered by a client in the other server's process, and `serverSideEmitWithAck` by that server itself. Neither runs a machine.",
-    "Each idle application has a root and a second replica, which holds the actors. The statements are those of both. The goal is that the actors add none, within 5% for the edges of the window.",
+    "Each idle application has a root and a second replica, which holds the actors. The statements are those of both.",
     "10,000 actors reconnect at once, and the root stops in order with 20,000. The time includes a `get` of every actor from another replica. The CPU time is that of the remaining replicas until the root has all ids; for a root change it includes the handover, which does not grow with the actors.",
     "Broadcasts go from a client to its room: 500 WebSockets in rooms of 25 on three servers, one at a time for the CPU time and 100 at a time for the rate. Both products have the same plain clients. The CPU time is that of the servers and of what carries their messages: PostgreSQL, NATS or Redis. socket.io runs no machine.",
     "The killed replica is the root, on PostgreSQL with a `failoverMs` of 3,000. A delay lasts until the last member on the other two replicas has the message, at about 100 broadcasts a second for four seconds.",

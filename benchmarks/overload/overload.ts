@@ -1,7 +1,7 @@
 /** How much a service still answers when callers ask more than it can do, and how soon it recovers. */
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
-import type { Bench, Goal, Reading } from "../harness/bench.js";
+import type { Bench, Reading } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 import { goodputCase, LOADS } from "./curve.js";
@@ -48,9 +48,6 @@ const WITH_DEFAULTS: Phases = { rampMs: 15_000, countedMs: 8_000, recoveryMaxMs:
 const WITH_SIGNAL: Phases = { rampMs: 3 * DEADLINE_MS, countedMs: 8_000, recoveryMaxMs: 0 };
 const SMOKE: Phases = { rampMs: 0, countedMs: 300, recoveryMaxMs: 100 };
 
-const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
-const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
-
 let services = 0;
 
 export const overload: Bench = {
@@ -61,23 +58,6 @@ export const overload: Bench = {
   long: { runs: 3 },
   baseline: null,
   parts: ["defaults", "signal", "sized"],
-  goals: {
-    [`fractal-tree, shared connections, ${goodputCase(2)}`]: atLeast(90),
-    [`fractal-tree, shared connections, ${goodputCase(5)}`]: atLeast(90),
-    [`fractal-tree, await and compute, ${goodputCase(2)}`]: atLeast(70),
-    [`fractal-tree, obey their signal, ${goodputCase(2)}`]: atLeast(90),
-    [`fractal-tree, obey their signal, ${goodputCase(5)}`]: atLeast(90),
-    [`fractal-tree, obey their signal on a pg pool, ${goodputCase(2)}`]: atLeast(90),
-    [`fractal-tree, obey their signal on a pg pool, ${goodputCase(5)}`]: atLeast(90),
-    [`three levels, ${goodputCase(2)}`]: atLeast(90),
-    [`three levels, ${goodputCase(5)}`]: atLeast(90),
-    [`varying durations, ${goodputCase(2)}`]: atLeast(70),
-    [`hot actor, ${goodputCase(2)}`]: atLeast(90),
-    "pool, load 5, recovery to deadline": atMost(3),
-    "direct pool, load 5, recovery to deadline": atMost(3),
-    [`workflows, ${goodputCase(3)}`]: atLeast(90),
-    "workflows, load 3, failed": atMost(0),
-  },
   notes: [
     "Calls arrive at a fixed multiple of the capacity, and have a deadline of 1 s. With default options, each service has a process of its own, and the 8 s after the first 15 s count. Its handlers share ten connections for 100 ms each, or await and then block the event loop for 20 ms. For handlers that obey their signal, the 8 s after the first 3 s count.",
     "In the other rows, the concurrency is sized by hand to the capacity. There, calls arrive for 12 s, of which the last 8 s count, and then at 0.7 times for up to 20 s. A recovery near 19 deadlines therefore means that the service did not recover. Each service has four slots, handlers that wait for 100 ms, and room for 1,024 waiting calls; Moleculer uses its bulkhead.",

@@ -17,7 +17,6 @@ export const recipes: Bench = {
   smokeOperations: 20,
   baseline: "plain",
   parts: PARTS,
-  goals: {},
   notes: ["--operations sets the number of items."],
   stage: measureAll,
 };

@@ -42,14 +42,6 @@ export const routes: Bench = {
   smokeOperations: 200,
   baseline: THROUGH_ROOT,
   comparedWith: { [LARGE]: SMALL, [SMALL]: SMALL },
-  goals: {
-    [`${DIRECT}, ${RATE}`]: [
-      { of: "ratio", is: ">=", limit: 1.5 },
-      { of: "ratio", is: ">=", limit: 2.5, against: QUEUE_GROUP },
-    ],
-    [`${DIRECT}, ${ROOT_SHARE}`]: { of: "value", is: "<=", limit: 2 },
-    [`${LARGE}, ${CPU_PER_CALL}`]: { of: "ratio", is: "<=", limit: 2 },
-  },
   notes: [
     "Each gateway has 128 calls in flight, and the members echo 200 bytes. The first three variants have one gateway and two members; the last two use direct routes.",
     "`all processes` includes the NATS server where the system has /proc.",

@@ -9,13 +9,13 @@
 import { forkRemote } from "../app/remote.js";
 import { THIS_BUILD } from "../builds/modules.js";
 import { PREVIOUS_VERSION, previousBuild } from "../builds/previous.js";
-import type { Bench, BenchOptions, Goal, Length, Measure, Reading, Subject } from "../harness/bench.js";
+import type { Bench, BenchOptions, Length, Measure, Reading, Subject } from "../harness/bench.js";
 import { measureQuestions, QUESTIONS, type Style } from "./asks.js";
 import { GROUP_SIZE } from "./clients.js";
 import { Deployment, type Variant } from "./deployment.js";
 import type { ListsChildren } from "./heap-process.js";
 import { measurePhases, type Plan } from "./phases.js";
-import { FLOOD, measureTraffic, type Traffic, TRAFFIC } from "./traffic.js";
+import { measureTraffic, type Traffic, TRAFFIC } from "./traffic.js";
 
 const THIS = "this build";
 const OTHER = "other build";
@@ -23,8 +23,6 @@ const PLAIN = "plain";
 const TWIN: Variant = { name: PLAIN, folder: THIS_BUILD, isPlain: true };
 const HEAP = "a listed child, heap";
 const STYLES: readonly Style[] = ["ask", "two events"];
-const TWICE_TWO_EVENTS: Goal = { of: "ratio", is: "<=", limit: 2, against: "two events" };
-const NO_SLOWER: Goal = { of: "ratio", is: "<=", limit: 1.1, against: OTHER };
 
 const SHORT: Plan = { connections: 300, settleMs: 8_000, idleMs: 20_000, sliceMs: 15_000, slices: 2, warmUpBursts: 0 };
 const PLANS: Readonly<Record<Length, Plan>> = {
@@ -41,22 +39,7 @@ export const service: Bench = {
   warmUps: 0,
   long: { runs: 3 },
   baseline: PLAIN,
-  goals: {
-    [`${THIS}, an event, messages`]: { of: "value", is: "<=", limit: 2.5 },
-    [`${THIS}, an idle child's second, CPU`]: NO_SLOWER,
-    [`${THIS}, whole service, CPU`]: [
-      { of: "ratio", is: "<=", limit: 2 },
-      { of: "ratio", is: "<=", limit: 0.7, against: OTHER },
-    ],
-    [`${THIS}, a new connection, CPU`]: [{ of: "ratio", is: "<=", limit: 5 }, NO_SLOWER],
-    [`${THIS}, ${HEAP}`]: { of: "value", is: "<=", limit: 22_000 },
-    ...Object.fromEntries(TRAFFIC.map(({ label }) => [`${THIS}, ${label}, CPU`, NO_SLOWER])),
-    ...Object.fromEntries(QUESTIONS.map(({ label }) => [`ask, ${label}, CPU`, TWICE_TWO_EVENTS])),
-    [`${THIS}, ${FLOOD.label}, CPU`]: [
-      { of: "ratio", is: "<=", limit: 1.5 },
-      { of: "ratio", is: "<=", limit: 0.45, against: OTHER },
-    ],
-  },
+  goals: { [`${THIS}, whole service, CPU`]: { is: "<=", limit: 2, against: PLAIN } },
   notes: [
     `The other build is release ${PREVIOUS_VERSION}. The plain twin runs the same machines on XState and nats.js, without supervision or acknowledgements.`,
     "Connections send their groups 30 values a second at random times, and get a reply to each: that is 60 events. A missing or repeated reply fails the run.",

@@ -22,7 +22,7 @@ export interface Traffic {
 
 const SMALL = { isRemote: false, receivers: 1, depth: 1, textBytes: 10 };
 
-export const FLOOD: Traffic = {
+const FLOOD: Traffic = {
   ...SMALL,
   part: "flood",
   label: "an event of a flood",

@@ -26,7 +26,7 @@ export async function collectHeaps(worker: SoakWorker): Promise<Heaps> {
   return { worker: await worker.heapBytes(), caller: heapBytes() };
 }
 
-export function heapGrowth(role: keyof Heaps): string {
+function heapGrowth(role: keyof Heaps): string {
   return `heap of the ${role}, end against start`;
 }
 

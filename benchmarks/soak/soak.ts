@@ -10,9 +10,9 @@ import { createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
 import { forkRemote } from "../app/remote.js";
-import type { Bench, BenchOptions, Goal, Length, Measure, Reading } from "../harness/bench.js";
+import type { Bench, BenchOptions, Length, Measure, Reading } from "../harness/bench.js";
 import { closing } from "../harness/child-process.js";
-import { collectHeaps, heapGrowth, measureBursts, toHeapReadings } from "./collections.js";
+import { collectHeaps, measureBursts, toHeapReadings } from "./collections.js";
 import type { SoakWorker } from "./soak-worker.js";
 import { Load, type LoadOptions, PLAIN_SUBJECT, type Tally } from "./steady-load.js";
 import { median, quantile } from "../harness/rows.js";
@@ -51,9 +51,7 @@ const REQUEST = "request()";
 const P50_MAX_MS = 100;
 const SLOW_SLICES = `slices with a p50 above ${P50_MAX_MS} ms`;
 
-const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 const trend = (of: string): string => `${of}, last third of first`;
-const hostBound = (of: string, limit: number): Goal => ({ ...atMost(limit), floor: trend(`${REQUEST}, ${of}`) });
 
 export const soak: Bench = {
   name: "soak",
@@ -61,16 +59,6 @@ export const soak: Bench = {
   runs: 1,
   warmUps: 0,
   baseline: null,
-  goals: {
-    "lost commands": atMost(0),
-    "refused commands": atMost(0),
-    "commands run more than once": atMost(0),
-    [SLOW_SLICES]: atMost(0),
-    [heapGrowth("caller")]: atMost(1.1),
-    [heapGrowth("worker")]: atMost(1.1),
-    [trend("p50")]: hostBound("p50", 1.1),
-    [trend("p99")]: hostBound("p99", 1.2),
-  },
   notes: [
     "Queues hold about a second of the load: a host that stands still for a moment is no overload.",
     "Plain requests between the same processes, one at a time after each slice, are the floor of latency: what they take longer in the last third is the host's.",

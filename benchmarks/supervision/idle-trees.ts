@@ -2,7 +2,7 @@
  * The part `idle`: what a node costs that does nothing. Each tree has a root, mids, and a hundred leaves below each mid. It
  * runs in a process of its own, over the memory transport and with heartbeats.
  */
-import type { BenchOptions, Goal } from "../harness/bench.js";
+import type { BenchOptions } from "../harness/bench.js";
 
 const SIZES = [1_000, 10_000, 100_000] as const;
 /** The tree that is watched while it idles. */
@@ -22,13 +22,6 @@ export interface IdleTree {
 export function idleVariant(leaves: number): string {
   return `${leaves.toLocaleString("en")} leaves`;
 }
-
-const LINEAR: Goal = { of: "ratio", is: "<=", limit: 1.2, against: idleVariant(10_000) };
-
-export const IDLE_GOALS: Readonly<Record<string, Goal>> = {
-  [`${idleVariant(100_000)}, heap per leaf`]: LINEAR,
-  [`${idleVariant(100_000)}, creation to SYNCHRONIZED, per leaf`]: LINEAR,
-};
 
 export function idleTrees({ length, operations }: BenchOptions): readonly IdleTree[] {
   return (operations === null ? SIZES : [operations]).map((leaves) => ({

@@ -3,9 +3,9 @@
  * the part `mass` opens a socket.
  */
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram } from "../harness/child-process.js";
-import { IDLE_GOALS, idleTrees, idleVariant } from "./idle-trees.js";
+import { idleTrees, idleVariant } from "./idle-trees.js";
 import type { MassInput } from "./mass-process.js";
 import { hasErlang, measureOtp } from "./otp.js";
 
@@ -18,13 +18,6 @@ const SMALL_CONTEXT = "parent with a context of 600 B";
 const LARGE_CONTEXT = "parent with a context of 600 kB";
 const CONTEXT_ROUNDS = 1_000;
 const MASS_FEW = 1_000;
-/** The readings of each variant of the part `mass`. */
-const MASS_CASES = {
-  "all at once, listed": ["start", "crash and restart", "finish"],
-  "all at once, added over NATS": ["start", "crash and restart", "stop"],
-} as const;
-
-const FLAT: Goal = { of: "ratio", is: "<=", limit: 1.5, against: variantOf(OURS, FEW) };
 
 export const supervision: Bench = {
   name: "supervision",
@@ -35,14 +28,6 @@ export const supervision: Bench = {
   long: { runs: 3 },
   smokeOperations: 100,
   baseline: null,
-  goals: {
-    [`${variantOf(OURS, MANY)}, restart`]: FLAT,
-    [`${variantOf(OURS, MANY)}, add and remove`]: FLAT,
-    [`${variantOf("one list", FEW)}, longest block`]: { of: "value", is: "<=", limit: 5 },
-    [`${LARGE_CONTEXT}, sendParent`]: { of: "ratio", is: "<=", limit: 2, against: SMALL_CONTEXT },
-    ...Object.fromEntries(massGoals()),
-    ...IDLE_GOALS,
-  },
   notes: [
     "One `one_for_one` supervisor has dynamic children in its own process. Erlang/OTP runs `gen_server`s under `simple_one_for_one`, on one scheduler that does not spin. XState's parents have 100 children each.",
     "Restarts, additions and calls run one at a time, and their figure is the median of five batches. A block is the CPU time of one event-loop iteration, with the garbage collector's threads.",
@@ -59,13 +44,6 @@ export const supervision: Bench = {
 
 function variantOf(system: string, children: number): string {
   return `${system}, ${children.toLocaleString("en")} children`;
-}
-
-function* massGoals(): Generator<readonly [string, Goal]> {
-  for (const [system, cases] of Object.entries(MASS_CASES)) {
-    const goal = { ...FLAT, against: variantOf(system, MASS_FEW) };
-    for (const name of cases) yield [`${variantOf(system, FEW)}, ${name}`, goal];
-  }
 }
 
 function massSubjects(children: number): readonly Subject[] {

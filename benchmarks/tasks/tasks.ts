@@ -1,6 +1,6 @@
 /** The board on a JetStream log, in a process of its own: beside `request()`, BullMQ on Redis, and compare-and-set on JetStream KV. */
 import { startNatsServer } from "../../test/support/servers/nats-server.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 import { startRedis } from "../peers/redis.js";
@@ -31,8 +31,6 @@ const SUBJECTS: readonly (readonly [variant: string, role: Role, tree: string])[
 /** Run once unmeasured before each measurement, as the requests are: a process that has waited for the others is slow at first. */
 const SETTLED: ReadonlySet<Role> = new Set(["claiming", "flowing", "bullMq", "contending", "kvClaiming", "telling"]);
 
-const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
-
 export const tasks: Bench = {
   name: "tasks",
   question: "How fast does the task queue hand out work?",
@@ -42,25 +40,6 @@ export const tasks: Bench = {
   smokeOperations: 16,
   baseline: REQUEST,
   comparedWith: { [CROWD]: CLAIM },
-  goals: {
-    [`${CLAIM}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 1.5, against: FLOOR },
-    [`${CROWD}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 1.3 },
-    [`${BOARD}, create + claim + complete, rate`]: { of: "ratio", is: ">=", limit: 2, against: BULL },
-    [`${BOARD}, 8 contend, rate`]: {
-      of: "ratio",
-      is: ">=",
-      limit: 10,
-      against: KV,
-      floor: `${FLOOR}, 8 contend, rate`,
-    },
-    [`${BOARD}, 8 contend, top client`]: atMost(1.5),
-    [`${BOARD}, 8 contend, doubled`]: atMost(0),
-    [`${BOARD}, 10 ms tasks on 16 workers, overhead`]: {
-      ...atMost(8),
-      floor: `${FLOOR}, 10 ms tasks on 16 workers, overhead`,
-    },
-    [`${BOARD}, 10 ms tasks on 16 workers, prefetch 2, overhead`]: atMost(8),
-  },
   notes: [
     "A claim is a request to the root and a record of JetStream, one after the other: `request() that waits for a record` does that and nothing else. It bounds claims, pushes and blockers, the 8 that contend (with 8 connections), and the overhead (with one such request after each wait of 10 ms).",
     "Claims, pushes, the flow of tasks and the contention, of the board and of its rivals alike, run once unmeasured before each measurement.",

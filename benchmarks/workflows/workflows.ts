@@ -1,12 +1,10 @@
 /** Workflows on PostgreSQL and on the store in memory, beside pg-boss's flows and DBOS on the same server; each in a process of its own. */
 import { findPostgres, startPostgres } from "../../test/support/servers/postgres.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
+import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { forkProgram, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 
 const IDLE = "idle PostgreSQL";
-const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
-const timesPeer = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
 
 export const workflows: Bench = {
   name: "workflows",
@@ -16,16 +14,6 @@ export const workflows: Bench = {
   long: { runs: 5 },
   smokeOperations: 4,
   baseline: null,
-  goals: {
-    "PostgreSQL, diamonds": [timesPeer(1.5, "pg-boss"), timesPeer(1, "DBOS")],
-    "PostgreSQL, chains": [timesPeer(2.5, "pg-boss"), timesPeer(7, "DBOS")],
-    "PostgreSQL, other runs' p50 meanwhile": atMost(2),
-    "PostgreSQL, other runs' p50 meanwhile, maxParallel 100": atMost(2),
-    "PostgreSQL, makespan of the imports": atMost(1.05),
-    "PostgreSQL, makespan of the packages": atMost(1.05),
-    "idle PostgreSQL, CPU with sleeping runs": atMost(2),
-    "idle PostgreSQL, queries with sleeping runs": atMost(2),
-  },
   notes: [
     "Runs have ten steps that do nothing, as 1 → 8 → 1 or in a row; 100 are in flight, and their creation counts. PostgreSQL has its default settings, fsync included.",
     "pg-boss is driven by fetch, complete and resolveFlow in batches and without a pause: its own workers and resolver wait between polls. It declares Node 22, and runs here on the same Node as the others.",

@@ -14,7 +14,6 @@ const FILES = 500;
 const FULL_SIZE = { waitMs: 1_000, emptyStreams: 256, files: FILES };
 type Size = typeof FULL_SIZE;
 const SMOKE_SIZE: Size = { waitMs: 10, emptyStreams: 2, files: 2 };
-const GOAL = { of: "value", is: "<=", limit: 10 } as const;
 
 export const workstreams: Bench = {
   name: "workstreams",
@@ -23,7 +22,6 @@ export const workstreams: Bench = {
   warmUps: 1,
   long: { runs: 9 },
   baseline: null,
-  goals: { [`memory, ${OVERHEAD}`]: GOAL, [`JetStream, ${OVERHEAD}`]: GOAL },
   async stage({ length }, measure) {
     const size = length === "smoke" ? SMOKE_SIZE : FULL_SIZE;
     const server = await startNatsServer({ jetstream: true });

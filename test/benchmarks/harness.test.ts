@@ -8,7 +8,7 @@ import {
   type TakenReading,
 } from "../../benchmarks/harness/bench.js";
 import { median, missing, quantile, type Row, rounded, toRows } from "../../benchmarks/harness/rows.js";
-import { toTable, verdict } from "../../benchmarks/harness/table.js";
+import { toTable } from "../../benchmarks/harness/table.js";
 import { findNatsServer } from "../support/servers/find-nats-server.js";
 import { run, runProgram } from "./program.js";
 
@@ -16,7 +16,7 @@ function readings(variant: string, ...values: readonly number[]): readonly Taken
   return values.map((value) => ({ variant, case: "rate", unit: "1/s", value }));
 }
 
-function rowsOf(goal: Goal | readonly Goal[] | null, ...taken: readonly (readonly TakenReading[])[]): readonly Row[] {
+function rowsOf(goal: Goal | null, ...taken: readonly (readonly TakenReading[])[]): readonly Row[] {
   const goals = goal === null ? {} : { "ours, rate": goal };
   return toRows({ name: "b", baseline: "theirs", goals }, taken.flat());
 }
@@ -48,60 +48,28 @@ describe("rows", () => {
   });
 
   it.each([
-    [{ of: "ratio", is: ">=", limit: 2 }, true, "ratio >= 2"],
-    [{ of: "ratio", is: "<=", limit: 1.9 }, false, "ratio <= 1.9"],
-    [{ of: "value", is: "<=", limit: 200 }, true, "value <= 200"],
-    [{ of: "value", is: ">=", limit: 201 }, false, "value >= 201"],
-  ] as const)("judge the goal %o", (goal, met, text) => {
-    const [ours, theirs] = rowsOf(goal, readings("ours", 200), readings("theirs", 100));
-    expect(ours).toMatchObject({ goal: text, met });
+    [">=", 2, true],
+    [">=", 2.1, false],
+    ["<=", 2, true],
+    ["<=", 1.9, false],
+  ] as const)("judge a ratio of 2 against the goal %s %d", (is, limit, met) => {
+    const [ours, theirs] = rowsOf({ is, limit, against: "theirs" }, readings("ours", 200), readings("theirs", 100));
+    expect(ours).toMatchObject({ goal: `ratio ${is} ${limit}`, met });
     expect(theirs).toMatchObject({ goal: null, met: null });
   });
 
   it("give no verdict on a ratio whose peer was left out", () => {
-    expect(rowsOf({ of: "ratio", is: ">=", limit: 1 }, readings("ours", 1))).toMatchObject([{ met: null }]);
+    expect(rowsOf({ is: ">=", limit: 1, against: "theirs" }, readings("ours", 1))).toMatchObject([{ met: null }]);
   });
 
-  it("say each goal by itself, also one about another variant than the baseline", () => {
-    const goals: readonly Goal[] = [
-      { of: "ratio", is: ">=", limit: 2 },
-      { of: "ratio", is: ">=", limit: 5, against: "others" },
-    ];
+  it("compare with the variant that their goal names, instead of the baseline", () => {
     const taken = [readings("ours", 200), readings("theirs", 100), readings("others", 50)];
-    const both = rowsOf(goals, ...taken).slice(0, 2);
-    expect(both).toMatchObject([
-      { against: "theirs", ratio: 2, goal: "ratio >= 2", met: true },
-      { against: "others", ratio: 4, goal: "ratio >= 5", met: false },
-    ]);
-    const [plain, other] = rowsOf(goals.slice(1), ...taken);
-    expect(plain).toMatchObject({ against: "theirs", ratio: 2, goal: null });
-    expect(other).toMatchObject({ against: "others", ratio: 4, met: false });
-  });
-
-  describe("beside a floor", () => {
-    const faster: Goal = { of: "ratio", is: ">=", limit: 5, floor: "limit, rate" };
-    const shorter: Goal = { of: "value", is: "<=", limit: 100, floor: "limit, rate" };
-    it.each([
-      [faster, 300, 400, 0.75, "NO (75 % of the floor)"],
-      [faster, 360, 400, 0.9, "at its limit (90 % of the floor)"],
-      [faster, 500, 400, 1.25, "yes"],
-      [shorter, 200, 190, 0.95, "at its limit (95 % of the floor)"],
-      [shorter, 200, 120, 0.6, "NO (60 % of the floor)"],
-    ])("%o with %d against %d reaches %d of it: %s", (goal, ours, limit, ofFloor, text) => {
-      const [row, other] = rowsOf(goal, readings("ours", ours), readings("limit", limit), readings("theirs", 100));
-      expect(row).toMatchObject({ ofFloor });
-      expect(verdict(row as Row)).toBe(text);
-      expect(other).not.toHaveProperty("ofFloor");
-    });
-
-    it("that was not measured, nothing is said of it", () => {
-      const [row] = rowsOf(faster, readings("ours", 300), readings("theirs", 100));
-      expect(verdict(row as Row)).toBe("NO");
-    });
+    const [ours] = rowsOf({ is: ">=", limit: 5, against: "others" }, ...taken);
+    expect(ours).toMatchObject({ against: "others", ratio: 4, met: false });
   });
 
   it("tell what was promised and not measured", () => {
-    const goal: Goal = { of: "value", is: ">=", limit: 1 };
+    const goal: Goal = { is: ">=", limit: 1, against: "theirs" };
     const rows = rowsOf(null, readings("ours", 1));
     const promised = { goals: { "ours, rate": goal, "ours, p99": goal } };
     expect(missing(promised, rows)).toEqual(["ours, p99"]);
@@ -143,7 +111,6 @@ describe("runs", () => {
       runs: 1,
       warmUps: 1,
       baseline: null,
-      goals: {},
       stage: async (_, measure) => {
         await measure(["A", "B"].map(subject));
         order.push("cleared up");
@@ -180,7 +147,6 @@ describe("the length of a benchmark", () => {
       long: { runs: 3, warmUps: 2 },
       baseline: null,
       hasIntervals,
-      goals: {},
       stage: (_, measure) => measure([subject], { isSlow }),
     };
     const defaults = { length: "short", runs: null, operations: null, minutes: null, peers: false } as const;
@@ -213,7 +179,7 @@ describe("the length of a benchmark", () => {
 
 describe("the table", () => {
   it("aligns numbers right and words left", () => {
-    const goal: Goal = { of: "ratio", is: ">=", limit: 3 };
+    const goal: Goal = { is: ">=", limit: 3, against: "theirs" };
     const rows = rowsOf(goal, readings("ours", 12_000), readings("theirs", 6_000));
     expect(`\n${toTable(rows)}\n`).toBe(`
 case          median        min – max  unit  ratio  against  goal        met

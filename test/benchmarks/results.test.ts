@@ -23,15 +23,9 @@ const ENVIRONMENT = {
 };
 
 function rows(): readonly Row[] {
-  const goals = {
-    "ours, rate": [
-      { of: "ratio", is: ">=", limit: 2 },
-      { of: "ratio", is: ">=", limit: 5, against: "a|b" },
-    ],
-  } as const;
   const values = { ours: 20_000, theirs: 10_000, "a|b": 5_000 };
   const readings = Object.entries(values).map(([variant, value]) => ({ variant, case: "rate", unit: "1/s", value }));
-  return toRows({ name: "x", baseline: "theirs", goals }, readings);
+  return toRows({ name: "x", baseline: "theirs" }, readings);
 }
 
 function result(name: string): Result {
@@ -48,7 +42,7 @@ function result(name: string): Result {
 }
 
 /** A saved result of the `commands` benchmark, with one figure of ours and one of a peer. */
-function commands(load: number, goals = {}): Result {
+function commands(load: number): Result {
   const values = { "node.command()": 20_000, Moleculer: 10_000 };
   const readings = Object.entries(values).map(([variant, value]) => ({
     variant,
@@ -56,7 +50,7 @@ function commands(load: number, goals = {}): Result {
     unit: "1/s",
     value,
   }));
-  const measured = toRows({ name: "commands", baseline: null, goals }, readings);
+  const measured = toRows({ name: "commands", baseline: null }, readings);
   return { ...result("commands"), environment: { ...ENVIRONMENT, load }, rows: measured };
 }
 
@@ -66,25 +60,6 @@ describe("the performance page", () => {
     expect(page).toContain("| 20,000/s | Moleculer: 10,000/s |");
     expect(page).toContain("`npm run bench -- ARGUMENTS`");
     expect(page).toContain("| 2 × CPU; Node 20.0.0, nats-server 2.9.10 | `commands --runs 1` |");
-  });
-
-  it("marks a missed goal in its row, and no goal that is met", () => {
-    const goals = {
-      "node.command(), 128 in flight, rate": [
-        { of: "ratio", is: ">=", limit: 3, against: "Moleculer" },
-        { of: "value", is: ">=", limit: 15_000 },
-      ],
-    };
-    const page = toReport([commands(0.1, goals)]).replaceAll(/\s+/g, " ");
-    expect(page).toContain("| Moleculer: 10,000/s | at least 3 × Moleculer (is 2) |");
-    expect(page).toContain("Missed goals: 1 of 2.");
-  });
-
-  it("counts the missed goals of rows that it leaves out", () => {
-    const shown = commands(0.1);
-    const page = toReport([{ ...shown, rows: [...shown.rows, ...rows()] }]).replaceAll(/\s+/g, " ");
-    expect(page).toContain("Missed goals: 1 of 2 (1 not shown).");
-    expect(page).toContain("The results miss 1 of the project's 2 goals.");
   });
 
   it("does not mention a benchmark without a result", () => {
@@ -110,7 +85,7 @@ describe("a run of some parts", () => {
     const readings = cases.flatMap((each) =>
       ["ours", baseline].map((variant) => ({ variant, case: each, unit: "", value: 1 })),
     );
-    const measured = toRows({ name: "commands", baseline, goals: {} }, readings);
+    const measured = toRows({ name: "commands", baseline }, readings);
     return {
       ...result("commands"),
       environment: { ...ENVIRONMENT, commit, machine: `machine ${commit}` },

@@ -47,7 +47,7 @@ it("a benchmark with intervals finds a loss of 3.4% while the machine's speed ch
     warmUps: 0,
     baseline: "old",
     hasIntervals: true,
-    goals: { "new, CPU": { of: "ratio", is: "<=", limit: 1.03 } },
+    goals: { "new, CPU": { is: "<=", limit: 1.03, against: "old" } },
     stage: (_, measure) => measure([{ variant: "", measure: async () => runs.shift() ?? [] }]),
   };
   const options = { length: "short", runs: null, operations: null, minutes: null, peers: false } as const;

@@ -1,4 +1,4 @@
-/** What the performance page says about a benchmark. The question, the figures and the goals come from its saved result. */
+/** What the performance page says about a benchmark. The question and the figures come from its saved result. */
 import type { Row } from "../rows.js";
 
 /** A label for readers, the `case` of a saved row, and the cases that it is compared with, by their labels. */

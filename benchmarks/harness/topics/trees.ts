@@ -27,9 +27,8 @@ function ofFanOut(label: string, reading: string, place = "over NATS"): Figure {
 const FIXED = { "fixed intervals": "fixed, two may" };
 const IDLE_PARENT = "idle parent of 10,000 children over NATS";
 
-/** The label names the release of the saved result, so change it when you save one against another release. */
 function ofService(label: string, reading: string): Figure {
-  return compared(label, "this build", reading, { twin: "plain", "0.12.0": "other build" });
+  return compared(label, "this build", reading, { twin: "plain" });
 }
 
 function ofAsk(label: string, reading: string): Figure {
