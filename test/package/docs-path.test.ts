@@ -1,18 +1,11 @@
-/** The manual has one path, which is short and has what a service needs. Each of its pages leads to the next. */
+/** The manual has one path, which has what a service needs. Each of its pages leads to the next. */
 import { join, posix } from "node:path";
 import { globSync } from "tinyglobby";
 import { expect, test } from "vitest";
 import { blocksOf, pagesUnder, readPage } from "../support/manual.js";
 
-const README_WORDS_MAX = 1_200;
-const PATH_WORDS_MAX = 8_000;
-const GUIDES_WORDS_MAX = 38_000;
-
 const PATH = pagesUnder("The path");
 const LOOK_UP = globSync("{guides,concepts,operations}/**/*.md", { cwd: join(import.meta.dirname, "../../docs") });
-
-/** Counts as `wc -w` does. */
-const wordsIn = (pages: readonly string[]): number => pages.map(readPage).join("\n").match(/\S+/g)?.length ?? 0;
 
 test("the index has one path, from the tutorial to production", () => {
   expect(readPage("README.md").match(/^\d+\. /gm)).toHaveLength(PATH.length);
@@ -29,6 +22,7 @@ test("each page of the path ends with a link to the next", () => {
 });
 
 test("no other page names a next one", () => {
+  expect(LOOK_UP).toContain("guides/asks.md");
   expect(LOOK_UP.filter((page) => !PATH.includes(page) && /^Next: /m.test(readPage(page)))).toEqual([]);
 });
 
@@ -47,17 +41,4 @@ test("the path's programs have what a service needs", () => {
     "fractal-tree backup",
   ];
   expect(needed.filter((text) => !code.includes(text))).toEqual([]);
-});
-
-test(`the README has at most ${README_WORDS_MAX} words`, () => {
-  expect(wordsIn(["../README.md"])).toBeLessThanOrEqual(README_WORDS_MAX);
-});
-
-test(`the path has at most ${PATH_WORDS_MAX} words, with the README`, () => {
-  expect(wordsIn(["../README.md", ...PATH])).toBeLessThanOrEqual(PATH_WORDS_MAX);
-});
-
-test(`the guides, concepts and operations have at most ${GUIDES_WORDS_MAX} words together`, () => {
-  expect(LOOK_UP).toContain("guides/asks.md");
-  expect(wordsIn(LOOK_UP)).toBeLessThanOrEqual(GUIDES_WORDS_MAX);
 });

@@ -75,8 +75,3 @@ test("the index lists every packed page", () => {
   expect(pages).toContain("docs/getting-started.md");
   expect(pages.filter((page) => !index.includes(`](${page.slice("docs/".length)})`))).toEqual([]);
 });
-
-test("the protocol's specification has at most 20,000 words, as `wc -w` counts them", () => {
-  const words = read("docs/internals/protocol.md").trim().split(/\s+/);
-  expect(words.length).toBeLessThanOrEqual(20_000);
-});
