@@ -10,7 +10,9 @@ import { authorization, openAs, speaker, TREE as tree } from "../nats/permission
 import { scratchFolder } from "../log/raft/folders.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/servers/nats-server.js";
-import { runCli } from "./run-cli.js";
+import { reusingCli } from "./run-cli.js";
+
+const runCli = reusingCli();
 
 it("a verb without its member is a wrong argument", async () => {
   expect((await runCli(["raft", "add", "--tree", "t"], { code: 2 })).stderr).toContain("add needs a member's name");

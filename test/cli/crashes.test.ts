@@ -10,9 +10,10 @@ import { replayCrash } from "../../src/testing/index.js";
 import { eventually } from "../support/eventually.js";
 import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { startCli } from "./run-cli.js";
+import { reusingCli } from "./run-cli.js";
 
 const { crane }: { crane: AnyStateMachine } = await import(new URL("crash-machine.mjs", import.meta.url).href);
+const runCli = reusingCli();
 const CHILD = join(inject("programs"), "test/cli/crash-child.mjs");
 const WAIT = { timeoutMs: PATIENCE_MS };
 const STAYS_DOWN = { childIntensity: 0, cooldownMs: 600_000 };
@@ -37,7 +38,8 @@ function newTree(tree = `yard${++trees}`) {
   };
   const cli = (line: string) => {
     const flags = ["--root", "yard", "--timeout-ms", String(PATIENCE_MS)];
-    return startCli([...line.split(" "), ...flags], { env: { NATS_URL: server.url, FRACTAL_TREE_NAME: tree } }).ended;
+    const env = { NATS_URL: server.url, FRACTAL_TREE_NAME: tree };
+    return runCli([...line.split(" "), ...flags], { env, code: "any" });
   };
   const json = async (line: string) => {
     const { code, stdout } = await cli(`${line} --json`);

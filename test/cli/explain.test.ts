@@ -19,8 +19,9 @@ import { createNode } from "../../src/index.js";
 import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
-import { runCli, startCli } from "./run-cli.js";
+import { reusingCli, startCli } from "./run-cli.js";
 
+const runCli = reusingCli();
 const WAIT = { timeoutMs: PATIENCE_MS };
 const DATABASE = "postgres://ann:s3cret@db/shop";
 

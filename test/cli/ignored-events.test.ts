@@ -11,7 +11,9 @@ import { eventually } from "../support/eventually.js";
 import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { startTcpProxy } from "../support/servers/tcp-proxy.js";
-import { runCli } from "./run-cli.js";
+import { reusingCli } from "./run-cli.js";
+
+const runCli = reusingCli();
 
 const door = setup({ guards: { hasKey: () => false } }).createMachine({
   initial: "shut",

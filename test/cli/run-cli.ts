@@ -1,11 +1,13 @@
 /** Runs the built `fractal-tree` command as users do. */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { inject } from "vitest";
+import { afterAll, inject } from "vitest";
 import { PATIENCE_MS } from "../support/patience.js";
+import { IS_WHOLE } from "../support/sample.js";
 
 export const MAIN = join(inject("programs"), "dist/src/cli/main.js");
+const REPEATING_CLI = join(inject("programs"), "test/cli/repeating-cli.mjs");
 
 export interface CliRun {
   readonly code: number | null;
@@ -31,21 +33,60 @@ export function startCli(args: readonly string[], options: { readonly env?: Node
   return { child, ended };
 }
 
-/** Runs it to its end, which must be with this exit code. */
-export async function runCli(
-  args: readonly string[],
-  { code = 0, env = {} }: { readonly code?: number; readonly env?: NodeJS.ProcessEnv } = {},
-): Promise<CliRun> {
-  const run = await startCli(args, { env }).ended;
-  if (run.code === code) return run;
+interface RunOptions {
+  /** The exit code that the command must end with. @default 0 */
+  readonly code?: number | "any";
+  readonly env?: NodeJS.ProcessEnv;
+}
+
+/** Runs the command to its end, in a process of its own. */
+export async function runCli(args: readonly string[], { code = 0, env = {} }: RunOptions = {}): Promise<CliRun> {
+  return withCode(await startCli(args, { env }).ended, code);
+}
+
+function withCode(run: CliRun, code: number | "any"): CliRun {
+  if (code === "any" || run.code === code) return run;
   throw new Error(`exit code ${run.code} instead of ${code}:\n${run.stdout}\n${run.stderr}`);
 }
 
+/**
+ * Returns a `runCli` that reuses its processes until the end of the file, because loading the command takes most of a
+ * run's CPU time. With `TEST_WHOLE=1`, each run has a process of its own. Call it at the top of a test file.
+ */
+export function reusingCli(): typeof runCli {
+  if (IS_WHOLE) return runCli;
+  const started: ChildProcess[] = [];
+  const idle: ChildProcess[] = [];
+  afterAll(() => started.forEach((child) => child.kill("SIGKILL")));
+  const start = (): ChildProcess => {
+    const child = fork(REPEATING_CLI, { execArgv: [], stdio: ["ignore", "ignore", "inherit", "ipc"] });
+    started.push(child);
+    return child;
+  };
+  return async (args, { code = 0, env = {} } = {}) => {
+    const child = idle.pop() ?? start();
+    const run = await runIn(child, args, { ...process.env, ...env });
+    idle.push(child);
+    return withCode(run, code);
+  };
+}
+
+function runIn(child: ChildProcess, args: readonly string[], env: NodeJS.ProcessEnv): Promise<CliRun> {
+  return new Promise((resolve, reject) => {
+    const fail = (): void => reject(new Error(`the process has ended during: fractal-tree ${args.join(" ")}`));
+    child.once("disconnect", fail).once("message", (run) => {
+      child.off("disconnect", fail);
+      resolve(run as CliRun);
+    });
+    child.send({ args, env }, (error) => error && reject(error));
+  });
+}
+
 /** Returns a function that runs one command line against the tree `shop`. It resolves with stdout, or stderr for a failure. */
-export function shopCli(serverUrl: () => string): (line: string, code?: number) => Promise<string> {
+export function shopCli(serverUrl: () => string, run = reusingCli()): (line: string, code?: number) => Promise<string> {
   return async (line, code = 0) => {
     const env = { NATS_URL: serverUrl(), FRACTAL_TREE_NAME: "shop" };
-    const { stdout, stderr } = await runCli([...line.split(" "), "--timeout-ms", String(PATIENCE_MS)], { env, code });
+    const { stdout, stderr } = await run([...line.split(" "), "--timeout-ms", String(PATIENCE_MS)], { env, code });
     return code === 0 ? stdout : stderr;
   };
 }

@@ -11,12 +11,13 @@ import { openTelemetryTraces } from "../../src/opentelemetry.js";
 import { Observer } from "../../src/operations/observe/observer.js";
 import { workstreams } from "../../src/services.js";
 import { workSteps } from "../../src/workflows.js";
-import { runCli } from "./run-cli.js";
+import { reusingCli } from "./run-cli.js";
 import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
 import { errorWithSecrets, HARMLESS_TEXTS, SECRET, SECRET_FIELDS, SECRET_TEXTS } from "../support/secret-samples.js";
 
+const runCli = reusingCli();
 const FEED = "https://shop.example/feed?key=spring";
 const ORDER = { kind: "order", id: "o" };
 

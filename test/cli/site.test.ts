@@ -4,9 +4,10 @@ import { type App, linkTasks, startApp } from "../../src/app.js";
 import { createNode } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { tasks } from "../../src/services.js";
+import { sized } from "../support/sample.js";
 import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/servers/postgres.js";
-import { runCli, shopCli, startCli } from "./run-cli.js";
+import { reusingCli, shopCli } from "./run-cli.js";
 
 const SITE = "shop.north.s1";
 const QUOTA = 5;
@@ -32,9 +33,10 @@ afterAll(async () => {
   await Promise.all([server.stop(), postgres[Symbol.asyncDispose]()]);
 });
 
-const cli = shopCli(() => server.url);
+const runCli = reusingCli();
+const cli = shopCli(() => server.url, runCli);
 const commandOf = (line: string): string[] => [...line.split(" "), "--tree", "shop", "--servers", server.url];
-const doctor = async (): Promise<string> => (await startCli(commandOf("doctor")).ended).stdout;
+const doctor = async (): Promise<string> => (await runCli(commandOf("doctor"), { code: "any" })).stdout;
 const countsOf = async (type: string) => (await office.tasks.stats({ type })).tasks;
 const refund = (id: string, site: string): Promise<unknown> =>
   office.tasks.create({ id, type: "refund", needs: { site } });
@@ -71,16 +73,21 @@ test("previews and closes a site, which frees its region's quota", async () => {
   expect(await doctor()).not.toContain(`link of ${SITE}`);
 });
 
-test("cancels 10,000 tasks, also in the backlog, and none of a neighbour", async () => {
-  await Promise.all(Array.from({ length: 11_000 }, (_, n) => refund(`r${n}`, n % 11 === 0 ? "shop.s20" : "shop.s2")));
+// More than the 3,000 tasks of the root's window.
+const MANY = sized({ sample: 3_500, whole: 10_000 });
+
+test(`cancels ${MANY} tasks, also in the backlog, and none of a neighbour`, async () => {
+  await Promise.all(
+    Array.from({ length: MANY + MANY / 10 }, (_, n) => refund(`r${n}`, n % 11 === 0 ? "shop.s20" : "shop.s2")),
+  );
   expect((await office.tasks.stats()).backlog).toBeGreaterThan(0);
   const { stdout: preview } = await runCli(commandOf("site close shop.s2 --json"), { code: 1 });
-  expect(JSON.parse(preview)).toHaveProperty("unfinished.length", 10_000);
+  expect(JSON.parse(preview)).toHaveProperty("unfinished.length", MANY);
   expect(JSON.parse(await cli("site close shop.s2 --yes --json"))).toMatchObject({
     action: "site.close",
-    count: 10_000,
+    count: MANY,
   });
-  expect(await countsOf("refund")).toMatchObject({ waiting: 1_000 });
+  expect(await countsOf("refund")).toMatchObject({ waiting: MANY / 10 });
 });
 
 test("rejects a misspelled path", async () => {

@@ -24,8 +24,9 @@ import { requiredProgram } from "../support/required-programs.js";
 import { eventually } from "../support/eventually.js";
 import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { MAIN, runCli, startCli } from "./run-cli.js";
+import { MAIN, reusingCli, startCli } from "./run-cli.js";
 
+const runCli = reusingCli();
 const PATIENT = ["--timeout-ms", String(PATIENCE_MS)];
 let server: NatsServer;
 let tree: LiveTree;

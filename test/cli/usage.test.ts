@@ -1,7 +1,9 @@
 /** What the command answers to wrong arguments, and to a request for help. */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { runCli } from "./run-cli.js";
+import { reusingCli } from "./run-cli.js";
+
+const runCli = reusingCli();
 
 it.each([
   [[], "a command is missing"],

@@ -9,7 +9,7 @@ import { hosting, schedules, task, tasks, workstreams } from "../../src/services
 import { stepType, workflow, workflows, type Workflows } from "../../src/workflows.js";
 import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { failureOf, folderWith } from "../workstreams/kit.js";
-import { runCli, shopCli } from "./run-cli.js";
+import { reusingCli, shopCli } from "./run-cli.js";
 
 let server: NatsServer;
 let transport: Transport;
@@ -41,7 +41,8 @@ afterAll(async () => {
   await server.stop();
 });
 
-const cli = shopCli(() => server.url);
+const runCli = reusingCli();
+const cli = shopCli(() => server.url, runCli);
 
 async function create(type: string, ...ids: readonly string[]): Promise<void> {
   for (const id of ids) (await tasks(shop).create({ id, type, retry: { maxAttempts: 1 } })).result.catch(() => {});
