@@ -4,9 +4,8 @@ import { createServer, get, type IncomingMessage, type RequestListener } from "n
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createNode, memoryTransport, type Node, type NodeFactory, stopOnSignals } from "../../src/index.js";
-import { needsPosix } from "../support/needs-posix.js";
-import { SPARE_SIGNAL } from "../support/platform.js";
-import { runProgram } from "../processes/processes.js";
+import { IS_WINDOWS, SPARE_SIGNAL } from "../support/platform.js";
+import { runProgramIn } from "../processes/processes.js";
 import { World } from "../tree/node/kit.js";
 
 /** Gives the node a server with one request in flight. The server's timers are fake from then on. */
@@ -83,13 +82,14 @@ test("the signal that follows a handover calls before, and cuts off no request",
   expect(await answerAfter(5_000)).toBe(200);
 });
 
-test.for([
+test.concurrent.for([
   { timer: "cleared by before", exit: [0, null] },
   { timer: "never cleared", exit: [null, "SIGTERM"] },
   { timer: "cleared late by a listener", exit: [0, null] },
   { timer: "cleared late by another node", exit: [0, null] },
-])("after a handover and a signal, a process ends whose timer is $timer", async ({ timer, exit }) => {
-  needsPosix("signals");
-  const { child, output } = runProgram("handed-over.mjs", timer);
+])("after a handover and a signal, a process ends whose timer is $timer", async ({ timer, exit }, context) => {
+  const { expect, skip } = context;
+  skip(IS_WINDOWS, "needs POSIX: signals");
+  const { child, output } = runProgramIn(context, "handed-over.mjs", timer);
   expect([await once(child, "close"), output()]).toEqual([exit, "answered\n"]);
 });

@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { needsPosix } from "../support/needs-posix.js";
+import { sample } from "../support/sample.js";
 import { programUrl } from "./program-url.js";
 
 const COUNT = 40;
@@ -45,10 +46,13 @@ it.each(CASES)("writes every line of pino, in %s at %s", async (place, ending) =
   if (place !== "process") expect(eventsIn(stdout).length).toBeGreaterThan(COUNT);
 });
 
-it.each(CASES)("writes every warning of the default log, in %s at %s", async (place, ending) => {
-  const [, stderr] = await (await untilEnding({ place, ending })).read();
-  expect(new Set(stderr.match(/card \d+ is declined/g)).size).toBe(COUNT);
-});
+it.each(sample(CASES.toReversed(), 2))(
+  "writes every warning of the default log, in %s at %s",
+  async (place, ending) => {
+    const [, stderr] = await (await untilEnding({ place, ending })).read();
+    expect(new Set(stderr.match(/card \d+ is declined/g)).size).toBe(COUNT);
+  },
+);
 
 it("drops lines beyond its bound, and counts them", async () => {
   const count = 600;

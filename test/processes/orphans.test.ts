@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
 import { Watchdog } from "../../src/processes/watchdog.js";
 import { isRunning, runProgram } from "./processes.js";
+import { moduleUrl } from "./program-url.js";
 
 async function runTree(...args: readonly string[]) {
   const { child, output } = runProgram("nested.mjs", ...args);
@@ -77,8 +78,8 @@ test.each(["/bin/sh", "/no/shell"])("a watchdog that is killed is replaced (shel
 test("without a shell, the watchdog ends a group when its owner exits", async () => {
   const sleeper = spawn("sleep", ["100"], { detached: true });
   onTestFinished(() => void sleeper.kill("SIGKILL"));
-  const url = new URL("../../src/processes/watchdog.ts", import.meta.url);
+  const url = moduleUrl("watchdog.js");
   const owner = `import { Watchdog } from "${url.href}"; new Watchdog("/no/shell").watch(${sleeper.pid}, "TERM");`;
-  spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", owner], { stdio: "inherit" });
+  spawn(process.execPath, ["--input-type=module", "-e", owner], { stdio: "inherit" });
   expect(await once(sleeper, "exit")).toEqual([null, "SIGTERM"]);
 });

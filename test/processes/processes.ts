@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { onTestFinished } from "vitest";
+import { onTestFinished, type TestContext } from "vitest";
 import { programUrl } from "./program-url.js";
 
 /** A zombie does not run. */
@@ -22,9 +22,14 @@ export interface Run {
 
 /** Runs a file of `programs` in a process group of its own, as a terminal does. */
 export function runProgram(name: string, ...args: readonly string[]): Run {
+  return runProgramIn({ onTestFinished }, name, ...args);
+}
+
+/** The same for a concurrent test. */
+export function runProgramIn(test: Pick<TestContext, "onTestFinished">, name: string, ...args: readonly string[]): Run {
   const file = fileURLToPath(programUrl(name));
   const child = spawn(process.execPath, [file, ...args], { detached: true, stdio: ["ignore", "pipe", "inherit"] });
-  onTestFinished(() => void child.kill("SIGKILL"));
+  test.onTestFinished(() => void child.kill("SIGKILL"));
   let output = "";
   child.stdout.on("data", (chunk) => (output += String(chunk)));
   return { child, output: () => output };

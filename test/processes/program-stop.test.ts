@@ -5,7 +5,7 @@ import { childProcess, createNode, executable, memoryTransport, workerThread } f
 import { PATIENCE_MS } from "../support/patience.js";
 import { isRunning } from "./processes.js";
 import { contentOf, runSupervisor, scratchFolder } from "./program-supervisor.js";
-import { programUrl } from "./program-url.js";
+import { moduleUrl, programUrl } from "./program-url.js";
 
 const WORKER =
   "trap 'echo worker HUP >> log; exit' HUP; trap 'echo worker TERM >> log; exit' TERM; sleep 100 & echo up; wait";
@@ -41,9 +41,9 @@ test("without a shell, the watchdog signals the leader first, too", async () => 
   const cwd = scratchFolder();
   const master = spawn("sh", ["-c", MASTER], { cwd, detached: true });
   await once(master.stdout, "data");
-  const url = new URL("../../src/processes/watchdog.ts", import.meta.url);
+  const url = moduleUrl("watchdog.js");
   const owner = `import { Watchdog } from "${url.href}"; new Watchdog("/no/shell").watch(${master.pid}, "leader-HUP");`;
-  spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", owner], { stdio: "inherit" });
+  spawn(process.execPath, ["--input-type=module", "-e", owner], { stdio: "inherit" });
   await expect.poll(() => contentOf(`${cwd}/log`)).toBe("master HUP\nworker TERM\n");
 });
 

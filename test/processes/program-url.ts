@@ -6,3 +6,8 @@ import { inject } from "vitest";
 export function programUrl(name: string): URL {
   return pathToFileURL(join(inject("programs"), "test/processes/programs", name));
 }
+
+/** The compiled copy of a module in `src/processes`, for a program that must not pay for a TypeScript loader. */
+export function moduleUrl(name: string): URL {
+  return pathToFileURL(join(inject("programs"), "src/processes", name));
+}

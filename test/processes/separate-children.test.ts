@@ -17,6 +17,7 @@ import {
 } from "../../src/index.js";
 import { realClock } from "../../src/base/time/real-clock.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { IS_WHOLE, sized } from "../support/sample.js";
 import { programUrl } from "./program-url.js";
 
 const PROGRAM = programUrl("child.mjs");
@@ -83,7 +84,17 @@ async function supervise(starter: Starter, spec: Partial<OwnedChildSpec> = {}) {
   return { shop, exits, decisions };
 }
 
-describe.each(KINDS)("$name", ({ starter }) => {
+describe.each(KINDS)("$name", (kind) => {
+  const { starter } = kind;
+
+  /** For rules that both kinds get from the same code. The sample tests them with a process. */
+  const commonTest = test.runIf(IS_WHOLE || kind === KINDS.at(-1));
+
+  /** The sample gives each case to one kind, in turn. */
+  function shareOf<Case>(cases: readonly Case[]): readonly Case[] {
+    return cases.filter((_, place) => IS_WHOLE || KINDS[place % KINDS.length] === kind);
+  }
+
   test("is given its place and its data, and answers through its parent's transport", async () => {
     const { shop } = await supervise(starter({ misbehaviour: "none" }), { args: { tenant: "acme" } });
     expect(await shop.command("orders", "who")).toMatchObject({
@@ -102,16 +113,18 @@ describe.each(KINDS)("$name", ({ starter }) => {
     expect(echoes).toEqual(texts);
   });
 
-  test.each([
-    ["exit", 1, { kind: "failed", reason: expect.stringContaining("exit code 1") as string, code: "1" }],
-    ["exit", 0, { kind: "normal", reason: "exit code 0" }],
-    ["exit", 75, { kind: "dependencyDown", reason: "exit code 75" }],
-    ["throwLater", undefined, { kind: "failed", reason: "exit code 1: it threw", code: "ODD" }],
-    ["rejectLater", undefined, { kind: "failed", reason: "exit code 1: it rejected" }],
-    ["stop", undefined, { kind: "normal", reason: "stopped" }],
-    ["fail", false, { kind: "failed", reason: "it failed", code: "NO_LICENCE", details: { days: 0 } }],
-    ["fail", true, { kind: "dependencyDown", reason: "it failed" }],
-  ] as const)("that was told to %s %s is started again, and its end is named", async (name, input, exit) => {
+  test.each(
+    shareOf([
+      ["exit", 1, { kind: "failed", reason: expect.stringContaining("exit code 1") as string, code: "1" }],
+      ["exit", 0, { kind: "normal", reason: "exit code 0" }],
+      ["exit", 75, { kind: "dependencyDown", reason: "exit code 75" }],
+      ["throwLater", undefined, { kind: "failed", reason: "exit code 1: it threw", code: "ODD" }],
+      ["rejectLater", undefined, { kind: "failed", reason: "exit code 1: it rejected" }],
+      ["stop", undefined, { kind: "normal", reason: "stopped" }],
+      ["fail", false, { kind: "failed", reason: "it failed", code: "NO_LICENCE", details: { days: 0 } }],
+      ["fail", true, { kind: "dependencyDown", reason: "it failed" }],
+    ] as const),
+  )("that was told to %s %s is started again, and its end is named", async (name, input, exit) => {
     const { shop, exits } = await supervise(starter());
     const change = shop.until("DEGRADED", { timeoutMs: PATIENCE_MS });
     await shop.tryCommand("orders", name, input, { timeoutMs: PATIENCE_MS });
@@ -121,7 +134,7 @@ describe.each(KINDS)("$name", ({ starter }) => {
     expect(await shop.command("orders", "who")).toMatchObject({ generation: 2 });
   });
 
-  test("is the same after its parent stood still", async () => {
+  commonTest("is the same after its parent stood still", async () => {
     const { shop, exits } = await supervise(starter());
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500);
     expect(await shop.command("orders", "who")).toMatchObject({ generation: 1 });
@@ -141,7 +154,7 @@ describe.each(KINDS)("$name", ({ starter }) => {
   });
 
   // Its usual time to exit was as long as the usual time to end: each ordered stop ended in a kill.
-  test("ends in order by default, although something keeps its loop alive", async () => {
+  commonTest("ends in order by default, although something keeps its loop alive", async () => {
     const { shop } = await supervise(starter({ misbehaviour: "keeps a handle" }, ["takes the usual time"]));
     const decisions: string[] = [];
     shop.on("supervision.decided", ({ decision }) => decisions.push(decision));
@@ -158,16 +171,18 @@ describe.each(KINDS)("$name", ({ starter }) => {
     expect(await child.exited).toMatchObject({ kind: "failed" });
   });
 
-  test.each([
-    ["fails to build", { message: "no configuration", code: "NO_CONFIGURATION" }],
-    ["lacks a dependency", { message: "the database is away", code: "DEPENDENCY_DOWN" }],
-    ["finds no server", { message: expect.stringContaining("cannot reach NATS") as string, code: "DEPENDENCY_DOWN" }],
-    ["builds something else", { message: expect.stringContaining("shop.orders") as string }],
-  ] as const)("that %s is a start that failed", async (misbehaviour, error) => {
+  test.each(
+    shareOf([
+      ["fails to build", { message: "no configuration", code: "NO_CONFIGURATION" }],
+      ["lacks a dependency", { message: "the database is away", code: "DEPENDENCY_DOWN" }],
+      ["finds no server", { message: expect.stringContaining("cannot reach NATS") as string, code: "DEPENDENCY_DOWN" }],
+      ["builds something else", { message: expect.stringContaining("shop.orders") as string }],
+    ] as const),
+  )("that %s is a start that failed", async (misbehaviour, error) => {
     await expect(starter({ misbehaviour }).start(contextFor())).rejects.toMatchObject(error);
   });
 
-  test("that fails to build tells the stack of where it did", async () => {
+  commonTest("that fails to build tells the stack of where it did", async () => {
     const failing = starter({ misbehaviour: "fails to build" }).start(contextFor());
     await expect(failing).rejects.toHaveProperty("stack", expect.stringContaining("programs/child.mjs"));
   });
@@ -220,7 +235,7 @@ describe.each(KINDS)("$name", ({ starter }) => {
     };
     await cycle();
     const before = resources();
-    for (let i = 0; i < 5; i++) await Promise.all([cycle(), cycle(), cycle(), cycle()]);
+    for (let i = 0; i < sized({ sample: 1, whole: 5 }); i++) await Promise.all([cycle(), cycle(), cycle(), cycle()]);
     // What was there before may include the last of the first cycle.
     await expect.poll(() => resources().length).toBeLessThanOrEqual(before.length);
   });

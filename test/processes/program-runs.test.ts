@@ -9,6 +9,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { runProgram, type RunProgramOptions } from "../../src/index.js";
+import { sample } from "../support/sample.js";
+import { moduleUrl } from "./program-url.js";
 
 async function linesOf(program: string, args: string[], options: RunProgramOptions = {}): Promise<string[]> {
   const lines: string[] = [];
@@ -131,7 +133,7 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
   });
 
   test("promises that wait for later lines get them, also in a heap that other data fills", async () => {
-    const source = new URL("../../src/processes/run-program.ts", import.meta.url).href;
+    const source = moduleUrl("run-program.js").href;
     const program = `import { runProgram } from "${source}";
       globalThis.cache = Array.from({ length: 100 }, () => Array(100_000).fill(0.5));
       let store;
@@ -139,7 +141,7 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
       const onLine = (line) => (Number(line) === 19_000 && store(), stored);
       await runProgram("seq", ["-f", "%0100.0f", "19000"], { onLine });
       console.log("stored");`;
-    const flags = ["--max-old-space-size=160", "--import", "tsx", "--input-type=module", "--eval", program];
+    const flags = ["--max-old-space-size=160", "--input-type=module", "--eval", program];
     expect(await linesOf(process.execPath, flags)).toEqual(["stored"]);
   });
 
@@ -189,15 +191,17 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
     expect(runs).toBe(survives);
   });
 
-  test.for([
-    { lines: 200_000, length: 30, youngFlags: [] },
+  const FLOODS = [
     { lines: 200_000, length: 30, youngFlags: ["--max-semi-space-size=128"] },
     { lines: 4_000, length: 50_000, youngFlags: [] },
-  ])(
+    { lines: 200_000, length: 30, youngFlags: [] },
+  ];
+
+  test.concurrent.for(sample(FLOODS, 2))(
     "a slow onLine slows the program before the heap is full: $lines lines, $youngFlags",
     { timeout: 90_000 },
-    async ({ lines, length, youngFlags }) => {
-      const source = new URL("../../src/processes/run-program.ts", import.meta.url).href;
+    async ({ lines, length, youngFlags }, { expect }) => {
+      const source = moduleUrl("run-program.js").href;
       const program = `import { runProgram } from "${source}";
       import { setImmediate, setTimeout } from "node:timers/promises";
       let last = setTimeout(8_000); // the database is busy at first
@@ -211,13 +215,13 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
       await runProgram("seq", ["-f", "%0${length}.0f", "${lines}"], { onLine });
       console.log(count);`;
       const heapFlags = ["--max-old-space-size=96", ...youngFlags];
-      const flags = [...heapFlags, "--import", "tsx", "--input-type=module", "--eval", program];
+      const flags = [...heapFlags, "--input-type=module", "--eval", program];
       expect(await linesOf(process.execPath, flags, { env: { NO_COLOR: "1" } })).toEqual([String(lines)]);
     },
   );
 
-  test("does not hold a batch of lines back because other data fills the heap", async () => {
-    const source = new URL("../../src/processes/run-program.ts", import.meta.url).href;
+  test.concurrent("does not hold a batch of lines back because other data fills the heap", async ({ expect }) => {
+    const source = moduleUrl("run-program.js").href;
     const program = `import { runProgram } from "${source}";
       let other = [];
       const batch = [];
@@ -228,7 +232,7 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
       });
       await runProgram("seq", ["-f", "%05000.0f", "5000"], { onLine });
       console.log(other.length);`;
-    const flags = ["--max-old-space-size=256", "--import", "tsx", "--input-type=module", "--eval", program];
+    const flags = ["--max-old-space-size=256", "--input-type=module", "--eval", program];
     expect(await linesOf(process.execPath, flags, { env: { NO_COLOR: "1" } })).toEqual(["190"]);
   });
 
@@ -352,10 +356,10 @@ describe.skipIf(process.platform !== "linux")("runProgram", () => {
   });
 
   test("the group is killed when the calling process dies", async () => {
-    const source = new URL("../../src/processes/run-program.ts", import.meta.url).href;
+    const source = moduleUrl("run-program.js").href;
     const program = `import { runProgram } from "${source}";
       await runProgram("sh", ["-c", "sleep 60 & echo $!; wait"], { onLine: console.log });`;
-    const caller = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "--eval", program]);
+    const caller = spawn(process.execPath, ["--input-type=module", "--eval", program]);
     const pid = Number(await once(caller.stdout, "data"));
     expect(await isRunning(pid)).toBe(true);
     caller.kill("SIGKILL");
