@@ -6,9 +6,10 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Coverage, drive } from "../tree/node/paths/drive.js";
 import type { Style, Timing } from "../tree/node/paths/family.js";
-import { pathsCovering } from "../tree/node/paths/model.js";
+import { type ModelPath, pathsCovering } from "../tree/node/paths/model.js";
 import { driveSlowStarts } from "../tree/node/paths/slow-starts.js";
 import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
+import { IS_WHOLE } from "../support/sample.js";
 import { natsStage } from "./nats-stage.js";
 
 /** Long enough for a busy machine. */
@@ -28,7 +29,20 @@ const STYLE: Style = { loss: "silence", failure: "report" };
 /** Paths that are played at the same time, each in a tree of its own. */
 const AT_ONCE = 20;
 
-const PATHS = pathsCovering();
+const PATHS = IS_WHOLE ? pathsCovering() : sampleOf(pathsCovering());
+
+/**
+ * Keeps each path that takes a transition which no earlier one takes. It also keeps all in which two children fail the
+ * node at once: real failures may arrive apart, so one such path might miss its transition.
+ */
+function sampleOf(paths: readonly ModelPath[]): readonly ModelPath[] {
+  const taken = new Set<string>();
+  return paths.filter((path) => {
+    const before = taken.size;
+    for (const edge of path.flatMap(({ edges }) => edges)) taken.add(edge);
+    return taken.size > before || path.some(({ name, edges }) => name === "twoFailed" && edges.length > 1);
+  });
+}
 
 let server: NatsServer;
 let connection: NatsConnection;

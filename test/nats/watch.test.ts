@@ -1,35 +1,33 @@
 /** Watching ends over a real server: a tree of connections, a watcher with one of its own. */
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { test, type TestContext } from "vitest";
 import { createNode, type Node, type NodeEnd, type Transport, watchNode } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { settled } from "../tree/transport/conformance.js";
 
 const TREE = "watched";
 
-let server: NatsServer;
-let transports: Transport[];
-let nodes: Node[];
-beforeEach(async () => {
-  server = await startNatsServer();
-  transports = [];
-  nodes = [];
-});
-afterEach(async () => {
-  await Promise.all(nodes.map((each) => each.stop({ timeoutMs: 100 })));
-  await Promise.all(transports.map((transport) => transport.close()));
-  await server.stop();
-});
-
-async function connection(): Promise<Transport> {
-  const transport = await connectNats({ servers: server.url, tree: TREE });
-  transports.push(transport);
-  return transport;
-}
-
-/** shop, shop.a and shop.a.b, each with a connection of its own, all SYNCHRONIZED. */
-async function startTree(): Promise<void> {
+/** A server with shop, shop.a and shop.a.b, each with a connection of its own, all SYNCHRONIZED. */
+async function startTree({ onTestFinished }: TestContext) {
+  const server = await startNatsServer();
+  const transports: Transport[] = [];
+  const nodes: Node[] = [];
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((each) => each.stop({ timeoutMs: 100 })));
+    await Promise.all(transports.map((transport) => transport.close()));
+    await server.stop();
+  });
+  const connection = async (): Promise<Transport> => {
+    const transport = await connectNats({ servers: server.url, tree: TREE });
+    transports.push(transport);
+    return transport;
+  };
+  const node = (path: string): Node => {
+    const found = nodes.find((each) => each.path === path);
+    if (found === undefined) throw new Error(`no node at ${path}`);
+    return found;
+  };
   for (const [path, child] of [["shop", "a"], ["shop.a", "b"], ["shop.a.b"]] as const) {
     const children = child === undefined ? [] : [{ id: child }];
     const started = createNode({ path, transport: await connection(), children });
@@ -37,16 +35,12 @@ async function startTree(): Promise<void> {
     nodes.push(started);
   }
   await Promise.all(nodes.map((each) => each.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS })));
+  return { server, transports, nodes, node, connection };
 }
 
-function node(path: string): Node {
-  const found = nodes.find((each) => each.path === path);
-  if (found === undefined) throw new Error(`no node at ${path}`);
-  return found;
-}
-
-test("a subtree that is shut down ends from below", async () => {
-  await startTree();
+test.concurrent("a subtree that is shut down ends from below", async (context) => {
+  const { expect } = context;
+  const { node, connection } = await startTree(context);
   const transport = await connection();
   using watching = watchNode({ transport, path: "shop", subtree: true });
   // The server must know the watcher's subscription before the first end is published on another connection.
@@ -65,8 +59,9 @@ test("a subtree that is shut down ends from below", async () => {
   expect(ends.at(-1)).toEqual({ path: "shop", epoch: node("shop").epoch, kind: "shutdown", reason: "night" });
 });
 
-test("one that ends by itself is known by its reason, one that was never there by its silence", async () => {
-  await startTree();
+test.concurrent("one that ends by itself is known by its reason, one that was never there by its silence", async (context) => {
+  const { expect } = context;
+  const { node, connection } = await startTree(context);
   const transport = await connection();
   const leaf = watchNode({ transport, path: "shop.a.b" });
   const nobody = watchNode({ transport, path: "shop.x", silenceMs: 3_000 });
@@ -75,8 +70,9 @@ test("one that ends by itself is known by its reason, one that was never there b
   await expect(leaf.ended).resolves.toMatchObject({ path: "shop.a.b", kind: "normal", reason: "redeploy" });
 });
 
-test("an outage of the server ends nobody, and what ends after it is told", async () => {
-  await startTree();
+test.concurrent("an outage of the server ends nobody, and what ends after it is told", async (context) => {
+  const { expect } = context;
+  const { server, transports, nodes, node, connection } = await startTree(context);
   const transport = await connection();
   const watching = watchNode({ transport, path: "shop.a", silenceMs: 3_000 });
   const ends: NodeEnd[] = [];

@@ -1,10 +1,11 @@
 /** Every operation of the workstreams, in memory and over a real NATS server with a JetStream log or with Raft. */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { createNode, memoryLog, memoryTransport, type Node, type Transport } from "../../src/index.js";
+import { createNode, type Log, memoryLog, memoryTransport, type Node, type Transport } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting, type RunningWorkstream, workstreams } from "../../src/services.js";
 import { startMembers } from "../log/raft/real-members.js";
 import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
+import { sample } from "../support/sample.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
 import { convergenceConformance } from "../workstreams/conformance/convergence.js";
 import { filesConformance } from "../workstreams/conformance/files.js";
@@ -17,31 +18,39 @@ ignoreStalls();
 const parts = new Map<Node, Transport>();
 const memory = memoryTransport();
 let server: NatsServer;
-let raft: Awaited<ReturnType<typeof startMembers>>;
+let raft: Awaited<ReturnType<typeof startMembers>> | undefined;
 
 beforeAll(async () => {
   server = await startNatsServer({ jetstream: true });
-  raft = await startMembers({ servers: server.url, tree: "raft" }, 60_000);
 });
 afterAll(async () => {
   for (const node of [...parts.keys()].toReversed()) await node.stop();
   for (const transport of new Set(parts.values())) await transport.close();
-  await raft.stop();
+  await raft?.stop();
   await server.stop();
 });
+
+async function logOf(tree: string, transport: Transport): Promise<Log> {
+  if (tree === "memory") return memoryLog();
+  if (tree !== "raft") return jetStreamLog(transport, { silenceMs: 600 });
+  raft ??= await startMembers({ servers: server.url, tree }, 60_000);
+  return raft.all[0].log;
+}
 
 /** Over NATS with a connection of its own, as a process has. */
 async function start(tree: string, path: string, leaseMs = 60_000): Promise<Node> {
   const transport = tree === "memory" ? memory : await connectNats({ servers: server.url, tree });
-  const log = () =>
-    tree === "memory" ? memoryLog() : tree === "raft" ? raft.all[0].log : jetStreamLog(transport, { silenceMs: 600 });
-  const node = createNode({ path, transport, ...(path === "shop" && hosting(log(), { leaseMs })) });
+  const node = createNode({
+    path,
+    transport,
+    ...(path === "shop" && hosting(await logOf(tree, transport), { leaseMs })),
+  });
   parts.set(node, transport);
   await node.start();
   return node;
 }
 
-describe.each(["memory", "jetstream", "raft"])("on %s", (tree) => {
+describe.each(sample(["jetstream", "memory", "raft"], 1))("on %s", (tree) => {
   let shop: Node;
   let leaves: readonly Node[];
   let groups = 0;

@@ -15,19 +15,6 @@ describe("connectNats", () => {
   });
   afterEach(() => server.stop());
 
-  test("notices a silent connection within seconds and replaces it, also when its buffers are full", async () => {
-    // Without destroySocket in nats.ts the client waits for the full buffers before it dials again.
-    await using proxy = await startTcpProxy(server.port);
-    const transport = await connectNats({ servers: `127.0.0.1:${proxy.port}`, tree: "test" });
-    const seen: boolean[] = [];
-    transport.onConnection((connected) => seen.push(connected));
-    proxy.freeze();
-    for (let i = 0; i < 30; i++) transport.publish("test.a", new Uint8Array(1_000_000));
-    await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
-    await settled({ publisher: transport, subscriber: transport });
-    await transport.close();
-  });
-
   // The client takes 10 s at least, as long as it takes to call a silent child dead.
   test("finds out within two seconds that the server stands still, if it is asked, and goes on with it", async () => {
     await using proxy = await startTcpProxy(server.port);
@@ -72,14 +59,30 @@ function useVirtualTime(): void {
   onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
 }
 
+test.concurrent("connectNats notices a silent connection within seconds and replaces it, also when its buffers are full", async ({
+  expect,
+}) => {
+  // Without destroySocket in nats.ts the client waits for the full buffers before it dials again.
+  await using server = await startNatsServer();
+  await using proxy = await startTcpProxy(server.port);
+  const transport = await connectNats({ servers: `127.0.0.1:${proxy.port}`, tree: "test" });
+  const seen: boolean[] = [];
+  transport.onConnection((connected) => seen.push(connected));
+  proxy.freeze();
+  for (let i = 0; i < 30; i++) transport.publish("test.a", new Uint8Array(1_000_000));
+  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
+  await settled({ publisher: transport, subscriber: transport });
+  await transport.close();
+});
+
 /** Without endDeadHandshake the client waits out its connect timeout for each. That is PATIENCE_MS, so the test fails. */
 const DEAD_HANDSHAKES = 3;
 
-test.each([
+test.concurrent.for([
   ["connectNats", openDefault],
   ["@nats-io/transport-node 3", openUser3],
   ["nats 2", openUser2],
-])("%s dials again at once when a server dies in the middle of a handshake", async (_client, open) => {
+] as const)("%s dials again at once when a server dies in the middle of a handshake", async ([, open], { expect }) => {
   await using server = await startNatsServer();
   await using proxy = await startTcpProxy(server.port);
   const { transport, close } = await open(`nats://127.0.0.1:${proxy.port}`, "test", { tree: "test" });

@@ -15,7 +15,8 @@ import { startNatsCluster } from "../../support/servers/nats-cluster.js";
 import { hostedAccount } from "../../support/servers/nats-jwt.js";
 import { type NatsServer, startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
-import { connect } from "../storage/jet-stream-kit.js";
+import { IS_WHOLE, sized } from "../../support/sample.js";
+import { connect, type Test } from "../storage/jet-stream-kit.js";
 
 afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
 
@@ -37,11 +38,11 @@ async function connectionsOf({ monitoringUrl }: NatsServer): Promise<number> {
   return varz.total_connections;
 }
 
-async function runningNode(servers: NatsOptions["servers"], options: Partial<NatsOptions>) {
+async function runningNode(servers: NatsOptions["servers"], options: Partial<NatsOptions>, test?: Test) {
   const errors: string[] = [];
   const logged: object[] = [];
   const logger: Logger = { debug() {}, info() {}, warn() {}, error: (fields) => void logged.push(fields) };
-  const transport = await connect(servers, { ...options, onError: ({ message }) => void errors.push(message) });
+  const transport = await connect(servers, { ...options, onError: ({ message }) => void errors.push(message) }, test);
   const node = createNode({ path: "shop", transport, logger, shutdownTimeoutMs: 100 });
   await node.start();
   return { node, errors, logged, [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
@@ -51,7 +52,7 @@ describe("at a cluster", () => {
   const hosted = hostedAccount();
   const creds = (text: string): Partial<NatsOptions> => ({ authenticator: credsAuthenticator(Buffer.from(text)) });
 
-  it.each<[string, string, Partial<NatsOptions>, string]>([
+  const logins: readonly (readonly [string, string, Partial<NatsOptions>, string])[] = [
     ["a wrong password", withPassword(RIGHT.pass), WRONG, "Authorization Violation"],
     ["a wrong token", "authorization { token: right-secret }", { token: "wrong-secret" }, "Authorization Violation"],
     [
@@ -62,21 +63,27 @@ describe("at a cluster", () => {
     ],
     ["another operator's JWT", hosted.config, creds(hostedAccount().creds()), "Authorization Violation"],
     ["an expired JWT", hosted.config, creds(hosted.creds(1_000)), "the JWT expired at"],
-  ])("%s is rejected after one attempt at each server", async (_, config, options, text) => {
-    await using cluster = await startNatsCluster(3, { config });
-    const before = await Promise.all(cluster.servers.map(connectionsOf));
-    const error: unknown = await connect(cluster.urls.slice(0, 1), options).catch((thrown: unknown) => thrown);
-    expect(error).toMatchObject({ code: "TRANSPORT_UNAVAILABLE", message: expect.stringContaining(text) });
-    expect(inspect(error, { depth: 9 })).not.toContain("secret");
-    const after = await Promise.all(cluster.servers.map(connectionsOf));
-    for (const [index, count] of after.entries()) expect(count - (before[index] ?? 0)).toBeLessThanOrEqual(1);
-  });
+  ];
+
+  it.concurrent.for(logins)(
+    "%s is rejected after one attempt at each server",
+    async ([, config, options, text], test) => {
+      const { expect } = test;
+      await using cluster = await startNatsCluster(3, { config });
+      const before = await Promise.all(cluster.servers.map(connectionsOf));
+      const error: unknown = await connect(cluster.urls.slice(0, 1), options, test).catch((thrown: unknown) => thrown);
+      expect(error).toMatchObject({ code: "TRANSPORT_UNAVAILABLE", message: expect.stringContaining(text) });
+      expect(inspect(error, { depth: 9 })).not.toContain("secret");
+      const after = await Promise.all(cluster.servers.map(connectionsOf));
+      for (const [index, count] of after.entries()) expect(count - (before[index] ?? 0)).toBeLessThanOrEqual(1);
+    },
+  );
 
   it("a server that is down does not hide a wrong password, nor make anything wait", async () => {
     await using cluster = await startNatsCluster(3, { config: withPassword(RIGHT.pass) });
     await cluster.servers[2]?.kill();
     // The client shuffles the addresses.
-    for (let round = 0; round < 10; round++) {
+    for (let round = 0; round < sized({ sample: 4, whole: 10 }); round++) {
       await expect(connect(cluster.urls, { ...WRONG, waitOnFirstConnect: true })).rejects.toThrow("rejects the user");
     }
     const nats = { servers: cluster.urls, ...WRONG };
@@ -105,36 +112,37 @@ describe("at a cluster", () => {
     );
     expect(said).toContain(`server fail NATS at ${odd.url} rejects`);
   });
-
-  it("a running node redials at its usual pace, reports the rejection once, and recovers", async () => {
-    await using cluster = await startNatsCluster(3, { config: withPassword(RIGHT.pass) });
-    await using running = await runningNode(cluster.urls, RIGHT);
-    const replace = (from: string, to: string) =>
-      Promise.all(cluster.servers.map((server) => server.restart({ config: server.config.replace(from, to) })));
-    const dials = async () =>
-      (await Promise.all(cluster.servers.map(connectionsOf))).reduce((sum, count) => sum + count);
-    await replace(RIGHT.pass, "changed");
-    await eventually(() => expect(running.node.health.why).toContain("rejects the credentials"));
-    const [startMs, before] = [performance.now(), await dials()];
-    await eventually(async () => expect(await dials()).toBeGreaterThanOrEqual(before + 15));
-    // One of the three servers was dialled five times, with a pause of 250 ms or more.
-    expect(performance.now() - startMs).toBeGreaterThan(900);
-    expect(running.logged).toMatchObject([{ event: "transport.rejected", reason: "credentials" }]);
-    await replace("changed", RIGHT.pass);
-    await eventually(() => expect(running.node.health).toEqual({ live: true, ready: true, why: "" }));
-  });
 });
 
-it.each([
+it.concurrent("a running node at a cluster redials at its usual pace, reports the rejection once, and recovers", async (test) => {
+  const { expect } = test;
+  await using cluster = await startNatsCluster(3, { config: withPassword(RIGHT.pass) });
+  await using running = await runningNode(cluster.urls, RIGHT, test);
+  const replace = (from: string, to: string) =>
+    Promise.all(cluster.servers.map((server) => server.restart({ config: server.config.replace(from, to) })));
+  const dials = async () => (await Promise.all(cluster.servers.map(connectionsOf))).reduce((sum, count) => sum + count);
+  await replace(RIGHT.pass, "changed");
+  await eventually(() => expect(running.node.health.why).toContain("rejects the credentials"));
+  const [startMs, before] = [performance.now(), await dials()];
+  await eventually(async () => expect(await dials()).toBeGreaterThanOrEqual(before + 15));
+  // One of the three servers was dialled five times, with a pause of 250 ms or more.
+  expect(performance.now() - startMs).toBeGreaterThan(900);
+  expect(running.logged).toMatchObject([{ event: "transport.rejected", reason: "credentials" }]);
+  await replace("changed", RIGHT.pass);
+  await eventually(() => expect(running.node.health).toEqual({ live: true, ready: true, why: "" }));
+});
+
+it.concurrent.for([
   ["credentials file", credsAuthenticator],
   ["NKey seed", nkeyAuthenticator],
-])("a malformed %s is not taken for a server that is down", async (_, authenticatorOf) => {
+] as const)("a malformed %s is not taken for a server that is down", async ([, authenticatorOf], test) => {
+  const { expect } = test;
   await using server = await startNatsServer({ config: hostedAccount().config });
-  const connecting = connect(server.url, { authenticator: authenticatorOf(Buffer.from("MALFORMED")) });
+  const connecting = connect(server.url, { authenticator: authenticatorOf(Buffer.from("MALFORMED")) }, test);
   await expect(connecting).rejects.toThrow("is malformed");
 });
 
-it("an application logs a rejection once, however often it redials", async () => {
+it.concurrent("an application logs a rejection once, however often it redials", async ({ expect }) => {
   await using server = await startNatsServer({ jetstream: true, config: withPassword(RIGHT.pass) });
   const warned: string[] = [];
   const logger: Logger = { debug() {}, info() {}, warn: (_, message) => void warned.push(message), error() {} };
@@ -152,22 +160,32 @@ it("an application logs a rejection once, however often it redials", async () =>
   await eventually(() => expect(app.health.ready).toBe(true));
 });
 
-it("a node names a user that was revoked", async () => {
+it.concurrent("a node names a user that was revoked", async (test) => {
+  const { expect } = test;
   const hosted = hostedAccount();
   await using server = await startNatsServer({ config: hosted.config });
-  await using running = await runningNode(server.url, {
-    authenticator: credsAuthenticator(Buffer.from(hosted.creds())),
-  });
+  await using running = await runningNode(
+    server.url,
+    {
+      authenticator: credsAuthenticator(Buffer.from(hosted.creds())),
+    },
+    test,
+  );
   await server.reload(hosted.revokedConfig);
   await eventually(() => expect(running.node.health.why).toContain("rejects the credentials"));
   expect(running.logged).toContainEqual(expect.objectContaining({ event: "transport.rejected" }));
 });
 
-it("a node names a JWT that has expired during an outage", async () => {
+it.concurrent("a node names a JWT that has expired during an outage", async (test) => {
+  const { expect } = test;
   const hosted = hostedAccount();
   await using server = await startNatsServer({ config: hosted.config });
   let creds = hosted.creds();
-  await using running = await runningNode(server.url, { authenticator: credsAuthenticator(() => Buffer.from(creds)) });
+  await using running = await runningNode(
+    server.url,
+    { authenticator: credsAuthenticator(() => Buffer.from(creds)) },
+    test,
+  );
   creds = hosted.creds(1_000);
   await server.restart();
   await eventually(() => expect(running.node.health.why).toContain("the JWT expired at 1970"));
@@ -177,23 +195,30 @@ function withTls({ certFile, keyFile }: Certificate, clients: Authority): string
   return `tls { cert_file: "${certFile}", key_file: "${keyFile}", ca_file: "${clients.caFile}", verify: true, timeout: 60 }`;
 }
 
+/** The sample has a reconnect for one fault that the client finds, and one that the server finds. */
+const AT_RECONNECT = new Set(["an expired certificate", "a rejected client certificate"]);
+
 describe.each<[string, (own: Authority, other: Authority) => string, RegExp]>([
   ["an untrusted certificate", (own, other) => withTls(other.issue(), own), /unable to verify|signature failure/],
   ["an expired certificate", (own) => withTls(own.issue(undefined, -1), own), /certificate has expired/],
   ["a certificate for another name", (own) => withTls(own.issue("DNS:other.test"), own), /altnames/],
   ["a rejected client certificate", (own, other) => withTls(own.issue(), other), /wants a client certificate/],
   ["a server without TLS", () => "", /'tls'/],
-])("%s", (_, faultyConfig, text) => {
+])("%s", (fault, faultyConfig, text) => {
   it("ends the first connection without waiting for the timeout", async () => {
     const own = await authority();
     await using server = await startNatsServer({ config: faultyConfig(own, await authority()) });
     const tls = { caFile: own.caFile, ...own.issue() };
     const options = { tls, waitOnFirstConnect: true, connectTimeoutMs: 10 * PATIENCE_MS, onError() {} };
     const expected = new RegExp(`^TLS with NATS.*(?:${text.source})`);
-    await Promise.all(Array.from({ length: 10 }, () => expect(connect(server.url, options)).rejects.toThrow(expected)));
+    await Promise.all(
+      Array.from({ length: sized({ sample: 3, whole: 10 }) }, () =>
+        expect(connect(server.url, options)).rejects.toThrow(expected),
+      ),
+    );
   });
 
-  it("is named once at a reconnect, until it is replaced", async () => {
+  it.runIf(IS_WHOLE || AT_RECONNECT.has(fault))("is named once at a reconnect, until it is replaced", async () => {
     const own = await authority();
     const config = withTls(own.issue(), own);
     await using server = await startNatsServer({ config });

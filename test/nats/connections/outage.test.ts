@@ -9,6 +9,7 @@ import { realClock } from "../../../src/base/time/real-clock.js";
 import type { Transport } from "../../../src/tree/transport/transport.js";
 import { type NatsServer, startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENTLY } from "../../support/patience.js";
+import { IS_WHOLE } from "../../support/sample.js";
 import { startTcpProxy } from "../../support/servers/tcp-proxy.js";
 import { collect, settled } from "../../tree/transport/conformance.js";
 import { openDefault, openUser2, openUser3 } from "../clients.js";
@@ -39,6 +40,8 @@ describe.each([
   let server: NatsServer;
   let opened: Opened;
   let transport: Transport;
+  /** The outbox is the same over every client, so the sample tests it over one. */
+  const outboxTest = test.runIf(IS_WHOLE || open === openDefault);
   beforeEach(async () => {
     server = await startNatsServer();
     opened = await open(server.url, "outage", { tree: "test", outboxMax: 5 });
@@ -78,7 +81,7 @@ describe.each([
     expect(got).toEqual(["test.a=1", "test.a=2", "test.a=3", "test.a=4"]);
   });
 
-  test("sends kept messages before the first one of a listener that learns of the end", async () => {
+  outboxTest("sends kept messages before the first one of a listener that learns of the end", async () => {
     const { got } = collect(transport, "test.a");
     transport.onConnection((connected) => connected && transport.publish("test.a", encode("announce")));
     await outage(() => transport.publish("test.a", encode("kept"), { ttlMs: 60_000 }));
@@ -86,7 +89,7 @@ describe.each([
     expect(got).toEqual(["test.a=kept", "test.a=announce"]);
   });
 
-  test("does not send what has expired", async () => {
+  outboxTest("does not send what has expired", async () => {
     const { got } = collect(transport, "test.a");
     await outage(async () => {
       transport.publish("test.a", encode("short"), { ttlMs: 30 });
@@ -98,7 +101,7 @@ describe.each([
     expect(got).toEqual(["test.a=long"]);
   });
 
-  test("keeps no more than the outbox may hold, the newest", async () => {
+  outboxTest("keeps no more than the outbox may hold, the newest", async () => {
     const { got } = collect(transport, "test.a");
     await outage(() => {
       for (let i = 0; i < 20; i++) transport.publish("test.a", encode(String(i)), { ttlMs: 60_000 });
@@ -107,7 +110,7 @@ describe.each([
     expect(got).toEqual([15, 16, 17, 18, 19].map((i) => `test.a=${i}`));
   });
 
-  test("sends a message as it was when it was published", async () => {
+  outboxTest("sends a message as it was when it was published", async () => {
     const { got } = collect(transport, "test.a");
     await outage(() => {
       const payload = encode("before");
@@ -152,7 +155,7 @@ describe.each([
     expect(got).toEqual(["test.a=1", "test.a=2"]);
   });
 
-  test("several in a row are survived", async () => {
+  outboxTest("several in a row are survived", async () => {
     const { got } = collect(transport, "test.a");
     for (const text of ["1", "2", "3"]) {
       await outage(() => transport.publish("test.a", encode(text), { ttlMs: 60_000 }));

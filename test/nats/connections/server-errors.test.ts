@@ -7,6 +7,7 @@ import { connectNats, jetStreamLog, natsTransport } from "../../../src/nats.js";
 import { eventually } from "../../support/eventually.js";
 import { hostedAccount } from "../../support/servers/nats-jwt.js";
 import { startNatsServer } from "../../support/servers/nats-server.js";
+import { IS_WHOLE } from "../../support/sample.js";
 import { openDefault, openUser2, openUser3 } from "../clients.js";
 import { connect, warnings } from "../storage/jet-stream-kit.js";
 
@@ -18,16 +19,26 @@ describe.each([
   ["client 3", openUser3],
   ["client 2", openUser2],
 ])("over %s", (_, open) => {
-  it("a subscription limit is reported, and the subscription works once there is room", async () => {
+  async function exceedLimit() {
     const warned = warnings();
-    await using server = await startNatsServer({ config: "max_subscriptions: 3" });
+    const server = await startNatsServer({ config: "max_subscriptions: 3" });
+    onTestFinished(() => server.stop());
     const { transport, close } = await open(server.url, "limited", { tree: "t" });
     onTestFinished(close);
     const fitting = ["a", "b", "c"].map((subject) => transport.subscribe(subject, () => {}));
     const got: string[] = [];
     transport.subscribe("d", (_payload, subject) => void got.push(subject));
     await eventually(() => expect(transport.rejection?.reason).toBe("subscriptionLimit"));
+    return { transport, fitting, got, warned };
+  }
+
+  it("a subscription limit is reported", async () => {
+    const { warned } = await exceedLimit();
     expect(warned()).toContain("max_subscriptions");
+  });
+
+  it.runIf(IS_WHOLE || open === openDefault)("a subscription beyond the limit works once there is room", async () => {
+    const { transport, fitting, got } = await exceedLimit();
     for (const subscription of fitting) subscription.unsubscribe();
     await eventually(() => expect(transport.rejection).toBeNull());
     transport.publish("d", new Uint8Array(1));

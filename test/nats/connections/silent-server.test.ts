@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createConnection, createServer } from "node:net";
 import { pipeline } from "node:stream";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { test, type TestContext, vi } from "vitest";
 import { createNode } from "../../../src/index.js";
 import { connectNats, natsTransport } from "../../../src/nats.js";
 import { connect as connect3 } from "@nats-io/transport-node";
@@ -28,7 +28,12 @@ function changesOf(transport: Transport): boolean[] {
 }
 
 /** Connects through the first proxy, which is listed under two names. */
-async function connectThrough(port: number, first: TcpProxy, ...others: readonly TcpProxy[]): Promise<Transport> {
+async function connectThrough(
+  { onTestFinished }: TestContext,
+  port: number,
+  first: TcpProxy,
+  ...others: readonly TcpProxy[]
+): Promise<Transport> {
   for (const proxy of others) proxy.moveTo(await freePort());
   const servers = [`localhost:${first.port}`, ...[first, ...others].map(addressOf)];
   const transport = await connectNats({ servers, tree: "test", connectTimeoutMs: NEVER_MS });
@@ -37,12 +42,90 @@ async function connectThrough(port: number, first: TcpProxy, ...others: readonly
   return transport;
 }
 
-test("a child moves past silent servers before its parent gives it up", async () => {
+test.concurrent("a client returns to its server after a pause if all other addresses are out of reach", async (context) => {
+  const { expect, onTestFinished } = context;
+  await using server = await startNatsServer();
+  await using first = await startTcpProxy(server.port);
+  await using silent = await startSilentServer();
+  const others = await Promise.all(Array.from({ length: 8 }, () => startTcpProxy(silent.port)));
+  for (const proxy of others) onTestFinished(() => proxy.close());
+  const transport = await connectThrough(context, silent.port, first, ...others);
+  const seen = changesOf(transport);
+  first.freeze();
+  transport.check?.(DEAD_MS);
+  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
+});
+
+test.concurrent("a client moves to a server that is slow to greet", async (context) => {
+  const { expect, onTestFinished } = context;
+  await using server = await startNatsServer();
+  await using first = await startTcpProxy(server.port);
+  await using second = await startTcpProxy(server.port);
+  const slow = createServer((client) => {
+    client.on("error", () => {});
+    setTimeout(() => {
+      if (!client.destroyed) pipeline(client, createConnection(server.port, "127.0.0.1"), client, () => {});
+    }, 700);
+  });
+  await once(slow.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void slow.close());
+  const seen = changesOf(await connectThrough(context, (slow.address() as AddressInfo).port, first, second));
+  first.moveTo(await freePort());
+  first.cut();
+  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
+});
+
+test.concurrent.for([
+  ["@nats-io/transport-node 3", connect3],
+  ["nats 2", connect2],
+] as const)(
+  "a user's connection of %s leaves a silent server for another one",
+  async ([, connect], { expect, onTestFinished }) => {
+    await using server = await startNatsServer();
+    await using proxy = await startTcpProxy(server.port);
+    const connection = await connect({ servers: [proxy, server].map(addressOf), noRandomize: true, timeout: NEVER_MS });
+    onTestFinished(() => connection.close());
+    const transport = natsTransport({ connection, tree: "test" });
+    const seen = changesOf(transport);
+    proxy.pause();
+    transport.check?.(DEAD_MS);
+    await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
+    expect(connection.getServer()).toBe(addressOf(server));
+  },
+);
+
+test.concurrent("the first reconnect goes to another server", async ({ expect, onTestFinished }) => {
+  await using server = await startNatsServer();
+  await using proxy = await startTcpProxy(server.port);
+  const servers = [proxy, server].map(addressOf);
+  const connection = await connect3({ servers, noRandomize: true, reconnectDelayHandler: () => 0 });
+  onTestFinished(() => connection.close());
+  const seen = changesOf(natsTransport({ connection, tree: "test" }));
+  await connection.reconnect();
+  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
+  expect(connection.getServer()).toBe(addressOf(server));
+});
+
+test.concurrent("an attempt closes its socket when its signal aborts", async ({ expect }) => {
+  await using silent = await startSilentServer();
+  const unwanted = new AbortController();
+  const { signal } = unwanted;
+  const connecting = connectNats({ servers: addressOf(silent), tree: "test", connectTimeoutMs: NEVER_MS, signal });
+  await expect.poll(() => silent.counts.opened).toBe(1);
+  unwanted.abort(new Error("unwanted"));
+  await expect(connecting).rejects.toThrow("unwanted");
+  await expect.poll(() => silent.counts).toEqual({ opened: 1, closed: 1 });
+});
+
+// The remaining tests depend on short times, or block the process, so they run alone.
+
+test("a child moves past silent servers before its parent gives it up", async (context) => {
+  const { expect, onTestFinished } = context;
   await using server = await startNatsServer();
   await using first = await startTcpProxy(server.port);
   await using second = await startTcpProxy(server.port);
   await using third = await startTcpProxy(server.port);
-  const transport = await connectThrough(server.port, first, second, third);
+  const transport = await connectThrough(context, server.port, first, second, third);
   const direct = await connectNats({ servers: server.url, tree: "test" });
   onTestFinished(() => direct.close());
   const heartbeat = { minMs: 100, maxMs: 200 };
@@ -57,74 +140,30 @@ test("a child moves past silent servers before its parent gives it up", async ()
   expect(seen).toEqual([false, true]);
 });
 
-test("a root with only its own children keeps checking its server, and leaves a silent one", async () => {
-  await using server = await startNatsServer();
-  await using first = await startTcpProxy(server.port);
-  await using second = await startTcpProxy(server.port);
-  const transport = await connectThrough(server.port, first, second);
-  const options = { transport, heartbeat: { minMs: 50, maxMs: 100 }, logger: "silent" } as const;
-  const children = [{ id: "a", start: () => createNode({ path: "t.a", ...options }) }];
-  await using root = createNode({ path: "t", ...options, children });
-  await root.start();
-  await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
-  const seen = changesOf(transport);
-  const check = vi.spyOn(transport, "check");
-  // The client's own pings, 5 s apart, could not cause so many.
-  await vi.waitFor(() => expect(check.mock.calls.length).toBeGreaterThan(PATIENCE_MS / 5_000 + 1), PATIENTLY);
-  first.pause();
-  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
-});
+test.for(["t", "t.a"])(
+  "a root adds no checks of its server if %s would hold calls in an outage",
+  async (pausing, context) => {
+    const { expect } = context;
+    await using server = await startNatsServer();
+    await using first = await startTcpProxy(server.port);
+    await using second = await startTcpProxy(server.port);
+    const transport = await connectThrough(context, server.port, first, second);
+    const options = { transport, heartbeat: { minMs: 50, maxMs: 100 }, logger: "silent" } as const;
+    const at = (path: string) => ({ path, ...options, onOrphaned: path === pausing ? "pause" : "continue" }) as const;
+    await using root = createNode({ ...at("t"), children: [{ id: "a", start: () => createNode(at("t.a")) }] });
+    await root.start();
+    await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+    const check = vi.spyOn(transport, "check");
+    let signs = 0;
+    transport.subscribe("ft.test.all.t", () => void signs++);
+    await vi.waitFor(() => expect(signs).toBeGreaterThan(10), PATIENTLY);
+    // The client's own pings, 5 s apart, still cause some.
+    expect(check.mock.calls.length).toBeLessThan(signs / 2);
+  },
+);
 
-test.for(["t", "t.a"])("a root adds no checks of its server if %s would hold calls in an outage", async (pausing) => {
-  await using server = await startNatsServer();
-  await using first = await startTcpProxy(server.port);
-  await using second = await startTcpProxy(server.port);
-  const transport = await connectThrough(server.port, first, second);
-  const options = { transport, heartbeat: { minMs: 50, maxMs: 100 }, logger: "silent" } as const;
-  const at = (path: string) => ({ path, ...options, onOrphaned: path === pausing ? "pause" : "continue" }) as const;
-  await using root = createNode({ ...at("t"), children: [{ id: "a", start: () => createNode(at("t.a")) }] });
-  await root.start();
-  await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
-  const check = vi.spyOn(transport, "check");
-  let signs = 0;
-  transport.subscribe("ft.test.all.t", () => void signs++);
-  await vi.waitFor(() => expect(signs).toBeGreaterThan(10), PATIENTLY);
-  // The client's own pings, 5 s apart, still cause some.
-  expect(check.mock.calls.length).toBeLessThan(signs / 2);
-});
-
-test("a client returns to its server after a pause if all other addresses are out of reach", async () => {
-  await using server = await startNatsServer();
-  await using first = await startTcpProxy(server.port);
-  await using silent = await startSilentServer();
-  const others = await Promise.all(Array.from({ length: 8 }, () => startTcpProxy(silent.port)));
-  for (const proxy of others) onTestFinished(() => proxy.close());
-  const transport = await connectThrough(silent.port, first, ...others);
-  const seen = changesOf(transport);
-  first.freeze();
-  transport.check?.(DEAD_MS);
-  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
-});
-
-test("a client moves to a server that is slow to greet", async () => {
-  await using server = await startNatsServer();
-  await using first = await startTcpProxy(server.port);
-  await using second = await startTcpProxy(server.port);
-  const slow = createServer((client) => {
-    client.on("error", () => {});
-    setTimeout(() => {
-      if (!client.destroyed) pipeline(client, createConnection(server.port, "127.0.0.1"), client, () => {});
-    }, 700);
-  });
-  await once(slow.listen(0, "127.0.0.1"), "listening");
-  onTestFinished(() => void slow.close());
-  const seen = changesOf(await connectThrough((slow.address() as AddressInfo).port, first, second));
-  first.moveTo(await freePort());
-  first.cut();
-  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
-});
-
-test("a client stays with its server while a burst of small messages crosses a slow link", async () => {
+test("a client stays with its server while a burst of small messages crosses a slow link", async (context) => {
+  const { expect, onTestFinished } = context;
   await using server = await startNatsServer();
   const bytesPerMs = 1_000;
   const narrow = createServer((client) => {
@@ -140,7 +179,7 @@ test("a client stays with its server while a burst of small messages crosses a s
   onTestFinished(() => void narrow.close());
   await using first = await startTcpProxy((narrow.address() as AddressInfo).port);
   await using second = await startTcpProxy(server.port);
-  const transport = await connectThrough(server.port, first, second);
+  const transport = await connectThrough(context, server.port, first, second);
   const seen = changesOf(transport);
   const last = vi.fn<() => void>();
   transport.subscribe("last", last);
@@ -151,11 +190,12 @@ test("a client stays with its server while a burst of small messages crosses a s
   expect(seen).toEqual([]);
 });
 
-test("a process that was blocked stays with its server", async () => {
+test("a process that was blocked stays with its server", async (context) => {
+  const { expect } = context;
   await using server = await startNatsServer();
   await using first = await startTcpProxy(server.port);
   await using second = await startTcpProxy(server.port);
-  const transport = await connectThrough(server.port, first, second);
+  const transport = await connectThrough(context, server.port, first, second);
   const seen = changesOf(transport);
   // The proxy is blocked too, so the answer has not even arrived when the process goes on.
   transport.check?.(10_000);
@@ -164,51 +204,31 @@ test("a process that was blocked stays with its server", async () => {
   expect(seen).toEqual([]);
 });
 
-test.each([
-  ["@nats-io/transport-node 3", connect3],
-  ["nats 2", connect2],
-] as const)("a user's connection of %s leaves a silent server for another one", async (_client, connect) => {
+test("a root with only its own children keeps checking its server, and leaves a silent one", async (context) => {
+  const { expect } = context;
   await using server = await startNatsServer();
-  await using proxy = await startTcpProxy(server.port);
-  const connection = await connect({ servers: [proxy, server].map(addressOf), noRandomize: true, timeout: NEVER_MS });
-  onTestFinished(() => connection.close());
-  const transport = natsTransport({ connection, tree: "test" });
+  await using first = await startTcpProxy(server.port);
+  await using second = await startTcpProxy(server.port);
+  const transport = await connectThrough(context, server.port, first, second);
+  const options = { transport, heartbeat: { minMs: 50, maxMs: 100 }, logger: "silent" } as const;
+  const children = [{ id: "a", start: () => createNode({ path: "t.a", ...options }) }];
+  await using root = createNode({ path: "t", ...options, children });
+  await root.start();
+  await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   const seen = changesOf(transport);
-  proxy.pause();
-  transport.check?.(DEAD_MS);
+  const check = vi.spyOn(transport, "check");
+  // The client's own pings, 5 s apart, could not cause so many.
+  await vi.waitFor(() => expect(check.mock.calls.length).toBeGreaterThan(PATIENCE_MS / 5_000 + 1), PATIENTLY);
+  first.pause();
   await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
-  expect(connection.getServer()).toBe(addressOf(server));
 });
 
-test.each([{}, { tls: { handshakeFirst: true } }])(
+test.for([{}, { tls: { handshakeFirst: true } }])(
   "an attempt with %j closes its socket at its timeout",
-  async (more) => {
+  async (more, { expect }) => {
     await using silent = await startSilentServer();
     const connecting = connectNats({ servers: addressOf(silent), tree: "test", connectTimeoutMs: 500, ...more });
     await expect(connecting).rejects.toMatchObject({ code: "TRANSPORT_UNAVAILABLE" });
     await expect.poll(() => silent.counts).toEqual({ opened: 1, closed: 1 });
   },
 );
-
-test("the first reconnect goes to another server", async () => {
-  await using server = await startNatsServer();
-  await using proxy = await startTcpProxy(server.port);
-  const servers = [proxy, server].map(addressOf);
-  const connection = await connect3({ servers, noRandomize: true, reconnectDelayHandler: () => 0 });
-  onTestFinished(() => connection.close());
-  const seen = changesOf(natsTransport({ connection, tree: "test" }));
-  await connection.reconnect();
-  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
-  expect(connection.getServer()).toBe(addressOf(server));
-});
-
-test("an attempt closes its socket when its signal aborts", async () => {
-  await using silent = await startSilentServer();
-  const unwanted = new AbortController();
-  const { signal } = unwanted;
-  const connecting = connectNats({ servers: addressOf(silent), tree: "test", connectTimeoutMs: NEVER_MS, signal });
-  await expect.poll(() => silent.counts.opened).toBe(1);
-  unwanted.abort(new Error("unwanted"));
-  await expect(connecting).rejects.toThrow("unwanted");
-  await expect.poll(() => silent.counts).toEqual({ opened: 1, closed: 1 });
-});

@@ -1,7 +1,7 @@
 /** A root whose machine follows two worker processes with `nodeChildren`, while the workers and the root are killed. */
 import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
-import { expect, inject, onTestFinished, test } from "vitest";
+import { inject, test, type TestContext } from "vitest";
 import { createClient, machineAt } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
 import { signalChild, startNatsServer } from "../../support/servers/nats-server.js";
@@ -11,13 +11,18 @@ import { STEADY } from "./process-kit.js";
 const PROGRAM = join(inject("programs"), "test/nats/processes/lobby-process.js");
 
 interface Service {
+  /** That of the test, because the tests run side by side. */
+  readonly expect: TestContext["expect"];
   readonly start: (path: string, options?: LobbySettings["options"]) => ChildProcess;
   readonly context: () => Promise<LobbyContext>;
   /** Has the lobby ask each worker that it takes for up. */
   readonly callRoll: () => Promise<unknown>;
 }
 
-async function startService({ isSupervised }: Pick<LobbySettings, "isSupervised">): Promise<Service> {
+async function startService(
+  { expect, onTestFinished }: TestContext,
+  { isSupervised }: Pick<LobbySettings, "isSupervised">,
+): Promise<Service> {
   const server = await startNatsServer();
   onTestFinished(() => server.stop());
   const transport = await connectNats({ servers: server.url, tree: "test" });
@@ -25,6 +30,7 @@ async function startService({ isSupervised }: Pick<LobbySettings, "isSupervised"
   onTestFinished(() => client.stop({ timeoutMs: 500 }).then(() => transport.close()));
   const lobby = machineAt(client, "lobby");
   return {
+    expect,
     start(path, options = STEADY) {
       const settings: LobbySettings = {
         servers: server.url,
@@ -47,18 +53,19 @@ async function newsOf(service: Service, id: string): Promise<readonly string[]> 
 }
 
 async function untilNews(service: Service, id: string, news: readonly string[]): Promise<void> {
-  await expect.poll(() => newsOf(service, id)).toEqual(news);
+  await service.expect.poll(() => newsOf(service, id)).toEqual(news);
 }
 
 /** Waits until both workers are up in processes other than these. */
 async function untilOtherPids(service: Service, former: readonly unknown[]): Promise<LobbyContext["pids"]> {
   const current = async (): Promise<number[]> => Object.values((await service.context()).pids);
-  await expect.poll(async () => (await current()).filter((pid) => !former.includes(pid))).toHaveLength(2);
+  await service.expect.poll(async () => (await current()).filter((pid) => !former.includes(pid))).toHaveLength(2);
   return (await service.context()).pids;
 }
 
-test("a root that supervises its workers learns of a killed worker and its successor, and starts over after its own kill", async () => {
-  const service = await startService({ isSupervised: true });
+test.concurrent("a root that supervises its workers learns of a killed worker and its successor, and starts over after its own kill", async (context) => {
+  const { expect } = context;
+  const service = await startService(context, { isSupervised: true });
   const root = service.start("lobby");
   const first = await untilOtherPids(service, []);
 
@@ -76,8 +83,9 @@ test("a root that supervises its workers learns of a killed worker and its succe
     await expect.poll(async () => (await newsOf(service, id)).slice(-2)).toEqual([`up ${pid}`, `answered ${pid}`]);
 });
 
-test("a root learns of a remote worker's successor, and after its own kill finds the workers that kept running", async () => {
-  const service = await startService({ isSupervised: false });
+test.concurrent("a root learns of a remote worker's successor, and after its own kill finds the workers that kept running", async (context) => {
+  const { expect } = context;
+  const service = await startService(context, { isSupervised: false });
   const root = service.start("lobby");
   const one = service.start("lobby.one");
   const two = service.start("lobby.two");
@@ -97,8 +105,9 @@ test("a root learns of a remote worker's successor, and after its own kill finds
   await untilNews(service, "two", [`up ${two.pid}`, `answered ${two.pid}`]);
 });
 
-test("a killed remote worker without a successor is down after its silence, and the other worker goes on", async () => {
-  const service = await startService({ isSupervised: false });
+test.concurrent("a killed remote worker without a successor is down after its silence, and the other worker goes on", async (context) => {
+  const { expect } = context;
+  const service = await startService(context, { isSupervised: false });
   const withDefaultDetector = { ...STEADY, failureDetector: {} };
   service.start("lobby", withDefaultDetector);
   const one = service.start("lobby.one", withDefaultDetector);

@@ -1,6 +1,6 @@
 /** Shared by the tests of JetStream set-ups: connections that close after each test, elections, and API requests. */
 import type { NatsConnection } from "@nats-io/transport-node";
-import { expect, onTestFinished, vi } from "vitest";
+import { expect, onTestFinished, type TestContext, vi } from "vitest";
 import type { Election, Term, Transport } from "../../../src/index.js";
 import { connectNats, type NatsOptions } from "../../../src/nats.js";
 import type { NatsServer } from "../../support/servers/nats-server.js";
@@ -8,9 +8,16 @@ import { PATIENCE_MS } from "../../support/patience.js";
 
 export const QUICK = { silenceMs: 900 };
 
-export async function connect(servers: NatsOptions["servers"], more: Partial<NatsOptions> = {}): Promise<Transport> {
+export type Test = Pick<TestContext, "onTestFinished">;
+
+/** A concurrent test must pass its context. */
+export async function connect(
+  servers: NatsOptions["servers"],
+  more: Partial<NatsOptions> = {},
+  test: Test = { onTestFinished },
+): Promise<Transport> {
   const transport = await connectNats({ servers, tree: "t", ...more });
-  onTestFinished(() => transport.close());
+  test.onTestFinished(() => transport.close());
   return transport;
 }
 
