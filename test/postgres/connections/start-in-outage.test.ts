@@ -14,7 +14,26 @@ async function startShop(storage: string) {
   return app;
 }
 
-it("waits for a given timeoutMs, and stores each run once", async () => {
+it("stores no run whose definition is read only after an outage has outlasted its timeoutMs", async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  await using app = await startShop(postgres.connectionString);
+  const { workflows } = app;
+  const admin = new Client(postgres.connectionString);
+  await admin.connect();
+  await using _ = { [Symbol.asyncDispose]: () => admin.end() };
+  const table = "fractal_tree.workflow_definitions";
+  await admin.query(`begin; lock table ${table}`);
+  const late = workflows.start({ name: "welcome" }, { timeoutMs: 4_000 }).catch((error: unknown) => error);
+  // The first read loses its connection, and the second one waits for the lock.
+  const endReader = `select pg_terminate_backend(pid) from pg_locks where relation = '${table}'::regclass and not granted`;
+  await expect.poll(async () => (await admin.query(endReader)).rowCount).toBeGreaterThan(0);
+  expect(await late).toMatchObject({ name: "WaitTimeoutError" });
+  await admin.query("commit");
+  const { id } = await workflows.run({ name: "welcome" });
+  expect(await workflows.list()).toMatchObject([{ id }]);
+});
+
+it.concurrent("waits for a given timeoutMs, and stores each run once", async ({ expect }) => {
   await using postgres = await startPostgres(await findPostgres());
   await using app = await startShop(postgres.connectionString);
   const { workflows } = app;
@@ -36,26 +55,7 @@ it("waits for a given timeoutMs, and stores each run once", async () => {
   expect(await workflows.list()).toHaveLength(3);
 });
 
-it("stores no run whose definition is read only after an outage has outlasted its timeoutMs", async () => {
-  await using postgres = await startPostgres(await findPostgres());
-  await using app = await startShop(postgres.connectionString);
-  const { workflows } = app;
-  const admin = new Client(postgres.connectionString);
-  await admin.connect();
-  await using _ = { [Symbol.asyncDispose]: () => admin.end() };
-  const table = "fractal_tree.workflow_definitions";
-  await admin.query(`begin; lock table ${table}`);
-  const late = workflows.start({ name: "welcome" }, { timeoutMs: 4_000 }).catch((error: unknown) => error);
-  // The first read loses its connection, and the second one waits for the lock.
-  const endReader = `select pg_terminate_backend(pid) from pg_locks where relation = '${table}'::regclass and not granted`;
-  await expect.poll(async () => (await admin.query(endReader)).rowCount).toBeGreaterThan(0);
-  expect(await late).toMatchObject({ name: "WaitTimeoutError" });
-  await admin.query("commit");
-  const { id } = await workflows.run({ name: "welcome" });
-  expect(await workflows.list()).toMatchObject([{ id }]);
-});
-
-it("still starts a run whose first read is slower than its timeoutMs", async () => {
+it.concurrent("still starts a run whose first read is slower than its timeoutMs", async ({ expect }) => {
   await using postgres = await startPostgres(await findPostgres());
   await using app = await startShop(postgres.connectionString);
   const { workflows } = app;
@@ -69,7 +69,7 @@ it("still starts a run whose first read is slower than its timeoutMs", async () 
   await expect.poll(() => workflows.list()).toMatchObject([{ id: "slow", status: "completed" }]);
 });
 
-it("reports a timeout also if it falls on the end of a pause between two attempts", async () => {
+it.concurrent("reports a timeout also if it falls on the end of a pause between two attempts", async ({ expect }) => {
   await using postgres = await startPostgres(await findPostgres());
   await using app = await startShop(postgres.connectionString);
   await postgres.crash();

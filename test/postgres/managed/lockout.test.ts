@@ -9,64 +9,73 @@ import { postgresBacklog } from "../../../src/tasks/backlog/postgres-backlog.js"
 import { postgresState, type StepContext, workflows } from "../../../src/workflows.js";
 import { recorder } from "../../app/shop.js";
 import { PATIENCE_MS } from "../../support/patience.js";
+import { IS_WHOLE } from "../../support/sample.js";
 import { managedServer } from "./server.js";
 
 const valid = (): string => "first";
 
-describe.each([
+const FAILURES = [
   ["a rejected password", (): string => "expired", "password authentication failed"],
   ["a failing password function", (): Promise<string> => Promise.reject(new Error("no token")), "no token"],
-])("%s", (_, failing, reason) => {
-  it("delays checkpoints, a step's write, an actor's commit and a run's start, with a warning", async () => {
-    const { poolOf, sql, endSessions } = await managedServer();
-    await sql("create table paid (attempt int); grant all on paid to shop");
-    let password: () => string | Promise<string> = valid;
-    const events = new EventEmitter();
-    const lockout = once(events, "lockout");
-    const begun: string[] = [];
-    const work = async (name: string): Promise<void> => {
-      begun.push(name);
-      await lockout;
-    };
-    const tasks = {
-      write: ({ checkpoint, attempt }: TaskContext) => checkpoint("a", () => work("write")).then(() => attempt),
-      read: ({ checkpoint, attempt }: TaskContext) => work("read").then(() => checkpoint("a", () => attempt)),
-    };
-    const pay = async ({ write, attempt }: StepContext): Promise<void> => {
-      await work("step");
-      write({ text: "insert into public.paid values ($1)", values: [attempt] });
-    };
-    const invoke = { src: fromPromise(() => work("promise")), onDone: "sent", onError: "failed" };
-    const mail = actorKind(
-      "mail",
-      createMachine({ initial: "new", states: { new: { invoke }, sent: {}, failed: {} } }),
-    );
-    const { logger, warnings } = recorder();
-    const storage = poolOf({ password: () => password() });
-    const options = { name: "shop", storage, failoverMs: 3_000, logger };
-    await using app = await startApp({ ...options, tasks, actors: [mail], workflows: { executors: { pay } } });
-    const created = await Promise.all(Object.keys(tasks).map((type) => app.tasks.create({ type })));
-    const running = await app.workflows.start([{ id: "pay" }]);
-    await app.actors.of(mail).create("m-1");
-    await expect.poll(() => begun.length).toBe(4);
+] as const;
 
-    password = failing;
-    await endSessions();
-    await expect.poll(() => storage.idleCount).toBe(0);
-    events.emit("lockout");
-    const starting = app.workflows.start([{ id: "pay" }], { timeoutMs: PATIENCE_MS });
-    starting.catch(() => {});
-    await expect.poll(() => warnings.map(({ event }) => event)).toContain("app.loginRejected");
-    password = valid;
+describe.each(FAILURES)("%s", (failure, failing, reason) => {
+  // In the sample, each of the long tests has one of the failures.
+  const isFirst = failure === FAILURES[0][0];
 
-    expect(await Promise.all(created.map(({ result }) => result))).toEqual([1, 1]);
-    expect(begun.filter((name) => name === "write")).toHaveLength(1);
-    for (const id of [running, await starting]) await app.workflows.result(id);
-    expect(await sql("select attempt from paid")).toEqual([{ attempt: 1 }, { attempt: 1 }]);
-    expect(await app.actors.of(mail).until("m-1", ({ value }) => value !== "new")).toMatchObject({ value: "sent" });
-  });
+  it.runIf(IS_WHOLE || isFirst)(
+    "delays checkpoints, a step's write, an actor's commit and a run's start, with a warning",
+    async () => {
+      const { poolOf, sql, endSessions } = await managedServer();
+      await sql("create table paid (attempt int); grant all on paid to shop");
+      let password: () => string | Promise<string> = valid;
+      const events = new EventEmitter();
+      const lockout = once(events, "lockout");
+      const begun: string[] = [];
+      const work = async (name: string): Promise<void> => {
+        begun.push(name);
+        await lockout;
+      };
+      const tasks = {
+        write: ({ checkpoint, attempt }: TaskContext) => checkpoint("a", () => work("write")).then(() => attempt),
+        read: ({ checkpoint, attempt }: TaskContext) => work("read").then(() => checkpoint("a", () => attempt)),
+      };
+      const pay = async ({ write, attempt }: StepContext): Promise<void> => {
+        await work("step");
+        write({ text: "insert into public.paid values ($1)", values: [attempt] });
+      };
+      const invoke = { src: fromPromise(() => work("promise")), onDone: "sent", onError: "failed" };
+      const mail = actorKind(
+        "mail",
+        createMachine({ initial: "new", states: { new: { invoke }, sent: {}, failed: {} } }),
+      );
+      const { logger, warnings } = recorder();
+      const storage = poolOf({ password: () => password() });
+      const options = { name: "shop", storage, failoverMs: 3_000, logger };
+      await using app = await startApp({ ...options, tasks, actors: [mail], workflows: { executors: { pay } } });
+      const created = await Promise.all(Object.keys(tasks).map((type) => app.tasks.create({ type })));
+      const running = await app.workflows.start([{ id: "pay" }]);
+      await app.actors.of(mail).create("m-1");
+      await expect.poll(() => begun.length).toBe(4);
 
-  it("lets no timer overtake an event that was posted in time", async () => {
+      password = failing;
+      await endSessions();
+      await expect.poll(() => storage.idleCount).toBe(0);
+      events.emit("lockout");
+      const starting = app.workflows.start([{ id: "pay" }], { timeoutMs: PATIENCE_MS });
+      starting.catch(() => {});
+      await expect.poll(() => warnings.map(({ event }) => event)).toContain("app.loginRejected");
+      password = valid;
+
+      expect(await Promise.all(created.map(({ result }) => result))).toEqual([1, 1]);
+      expect(begun.filter((name) => name === "write")).toHaveLength(1);
+      for (const id of [running, await starting]) await app.workflows.result(id);
+      expect(await sql("select attempt from paid")).toEqual([{ attempt: 1 }, { attempt: 1 }]);
+      expect(await app.actors.of(mail).until("m-1", ({ value }) => value !== "new")).toMatchObject({ value: "sent" });
+    },
+  );
+
+  it.runIf(IS_WHOLE || !isFirst)("lets no timer overtake an event that was posted in time", async () => {
     const { poolOf } = await managedServer();
     let password: () => string | Promise<string> = valid;
     const dueMs = 3_000;

@@ -1,6 +1,6 @@
 /** Logins that fail or get no answer. */
 import { Socket } from "node:net";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, type TestContext } from "vitest";
 import { createMachine } from "xstate";
 import { type App, liveKind, startApp } from "../../../src/app.js";
 import { Checkout } from "../../../src/base/postgres/checkout.js";
@@ -16,14 +16,14 @@ async function connect(pool: SqlPool): Promise<string> {
   return "connected";
 }
 
-async function start(storage: string | SqlPool): Promise<{ app: App; rejections: string[] }> {
+async function start(storage: string | SqlPool, test: TestContext): Promise<{ app: App; rejections: string[] }> {
   const rejections: string[] = [];
   const warn = (fields: object, message: string): void => {
     if ("event" in fields && fields.event === "app.loginRejected") rejections.push(message);
   };
   const logger = { debug: ignore, info: ignore, warn, error: ignore };
   const app = await startApp({ name: "shop", storage, failoverMs: 3_000, logger });
-  onTestFinished(() => app.stop());
+  test.onTestFinished(() => app.stop());
   return { app, rejections };
 }
 
@@ -49,21 +49,6 @@ it("closes the sockets of a failing password function, and lets all callers shar
   expect(await connectAll()).toEqual(Array(3).fill("connected"));
 });
 
-it("ends an unanswered login that fills a user's pool, unless only the user waits", async () => {
-  const { poolOf, proxy } = await managedServer();
-  const [unneeded, needed] = [poolOf({ max: 1 }), poolOf({ max: 1 })];
-  const settings = { ...needed.options };
-  for (const pool of [unneeded, needed]) (await Checkout.from(pool, PATIENCE_MS)).release(true);
-  proxy.pause();
-  const [patient, blocking] = [unneeded.query("select"), needed.query("select")];
-  const waiting = connect(needed);
-  await expect(blocking).rejects.toThrow("timeout of 10000 ms");
-  proxy.resume();
-  expect(await waiting).toBe("connected");
-  expect((await patient).rowCount).toBe(1);
-  expect(needed.options).toEqual(settings);
-});
-
 it("makes room in a pool that is full of silent logins, but spares the oldest and the user's", async () => {
   const { poolOf, proxy } = await managedServer();
   const pool = poolOf({ max: 3 });
@@ -78,10 +63,27 @@ it("makes room in a pool that is full of silent logins, but spares the oldest an
   expect(await Promise.all([oldest, users, last])).toMatchObject(["connected", { rowCount: 1 }, "connected"]);
 });
 
-it("fails liveness after a rotation, but not beside a live actor, with a password function, or in an outage", async () => {
-  const { url, poolOf, postgres, sql, endSessions } = await managedServer();
-  const fixed = await start(url);
-  const renewing = await start(poolOf({ password: () => "first" }));
+it.concurrent("ends an unanswered login that fills a user's pool, unless only the user waits", async (test) => {
+  const { expect } = test;
+  const { poolOf, proxy } = await managedServer(test);
+  const [unneeded, needed] = [poolOf({ max: 1 }), poolOf({ max: 1 })];
+  const settings = { ...needed.options };
+  for (const pool of [unneeded, needed]) (await Checkout.from(pool, PATIENCE_MS)).release(true);
+  proxy.pause();
+  const [patient, blocking] = [unneeded.query("select"), needed.query("select")];
+  const waiting = connect(needed);
+  await expect(blocking).rejects.toThrow("timeout of 10000 ms");
+  proxy.resume();
+  expect(await waiting).toBe("connected");
+  expect((await patient).rowCount).toBe(1);
+  expect(needed.options).toEqual(settings);
+});
+
+it.concurrent("fails liveness after a rotation, but not beside a live actor, with a password function, or in an outage", async (test) => {
+  const { expect } = test;
+  const { url, poolOf, postgres, sql, endSessions } = await managedServer(test);
+  const fixed = await start(url, test);
+  const renewing = await start(poolOf({ password: () => "first" }), test);
   const session = await fixed.app.live.of(liveKind("session", createMachine({}))).start("s-1");
   await sql("alter role monday password 'second'");
   await endSessions();

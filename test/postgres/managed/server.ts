@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Pool, type PoolConfig } from "pg";
-import { onTestFinished } from "vitest";
+import { onTestFinished, type TestContext } from "vitest";
 import { emptyServerFolder, findPostgres, type Postgres, runPostgres } from "../../support/servers/postgres.js";
 import { startTcpProxy, type TcpProxy } from "../../support/servers/tcp-proxy.js";
 
@@ -19,8 +19,10 @@ export interface ManagedServer {
   readonly endSessions: () => Promise<unknown>;
 }
 
-/** The server ends with the test. */
-export async function managedServer(): Promise<ManagedServer> {
+/** The server ends with the test. A concurrent test passes its context. */
+export async function managedServer(
+  test: Pick<TestContext, "onTestFinished"> = { onTestFinished },
+): Promise<ManagedServer> {
   const programs = await findPostgres();
   const folder = emptyServerFolder(programs);
   writeFileSync(join(folder, "data/pg_hba.conf"), "local all test trust\nlocal all all md5\n");
@@ -28,7 +30,7 @@ export async function managedServer(): Promise<ManagedServer> {
   const proxy = await startTcpProxy(`${folder}/.s.PGSQL.5432`);
   const admin = new Pool({ connectionString: postgres.connectionString, max: 1, idleTimeoutMillis: 0 });
   admin.on("error", () => {});
-  onTestFinished(async () => {
+  test.onTestFinished(async () => {
     await Promise.all([admin.end(), proxy.close()]);
     await postgres[Symbol.asyncDispose]();
   });

@@ -14,7 +14,7 @@ import { actor, COMMITTED } from "../../actors/state/samples.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { startPgBouncer } from "../../support/servers/pgbouncer.js";
 import { freePort } from "../../support/ports.js";
-import { findPostgres, initialize, type Postgres, runPostgres, serverFolder } from "../../support/servers/postgres.js";
+import { emptyServerFolder, findPostgres, type Postgres, runPostgres } from "../../support/servers/postgres.js";
 import { startSilentServer } from "../../support/servers/silent-server.js";
 import { startTcpProxy } from "../../support/servers/tcp-proxy.js";
 
@@ -25,8 +25,7 @@ const urlOf = (...ports: readonly number[]): string =>
 
 beforeAll(async () => {
   const programs = await findPostgres();
-  const folder = serverFolder();
-  initialize(programs, folder);
+  const folder = emptyServerFolder(programs);
   port = await freePort();
   const overTcp = ["-c", "listen_addresses=127.0.0.1", "-p", String(port)];
   server = await runPostgres(programs, folder, (program, args, options) =>
