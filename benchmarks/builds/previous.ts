@@ -3,24 +3,26 @@
  * minified module, so it would not run at the same speed.
  */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-export const PREVIOUS_VERSION = "0.12.0";
-export const PREVIOUS = "57807d9c";
+export const PREVIOUS_VERSION = "0.13.0";
+export const PREVIOUS = "d29c8da2";
 
 const SOURCES = ["src", "machines", "package.json", "tsconfig.json"];
 
 /** Returns the folder of the release, and builds it on first use. It uses the dependencies of the checkout at `root`. */
 export function previousBuild(root: string): string {
   const folder = join(root, ".bench", PREVIOUS);
-  if (existsSync(join(folder, "dist/modules/machines/package.json"))) return folder;
+  const mark = join(folder, "is-built");
+  if (existsSync(mark)) return folder;
   mkdirSync(folder, { recursive: true });
   const run = (program: string, ...args: readonly string[]): void => void execFileSync(program, args, { cwd: folder });
   run("git", "-C", root, "archive", "-o", join(folder, "sources.tar"), PREVIOUS, ...SOURCES);
   run("tar", "-xf", "sources.tar");
-  // The script expects the folders of `tsc`, whose output only tests load.
+  // That release's script expects the folders of `tsc`, whose output only tests load.
   for (const each of ["src", "machines"]) mkdirSync(join(folder, "dist/modules", each), { recursive: true });
   run(process.execPath, "src/build.mjs");
+  writeFileSync(mark, "");
   return folder;
 }

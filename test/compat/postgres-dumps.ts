@@ -8,7 +8,9 @@ import { findPostgres, type Postgres, startPostgres } from "../support/servers/p
 let server: Promise<Postgres> | undefined;
 
 export async function stopPostgres(): Promise<void> {
-  await (await server)?.[Symbol.asyncDispose]();
+  const running = server;
+  server = undefined; // The next test file in this process starts its own.
+  await (await running)?.[Symbol.asyncDispose]();
 }
 
 async function postgresTool(name: string, ...args: readonly string[]): Promise<string> {
@@ -37,6 +39,15 @@ export async function writeDump(folder: string, fill: (connectionString: string)
 /** Loads the folder's dump into a new database, and returns its connection string. */
 export async function loadDump(folder: string): Promise<string> {
   const database = await emptyDatabase();
-  await postgresTool("psql", "-Xq", "-v", "ON_ERROR_STOP=1", "-f", join(folder, "dump.sql"), database);
+  await postgresTool(
+    "psql",
+    "-Xq",
+    "--single-transaction",
+    "-v",
+    "ON_ERROR_STOP=1",
+    "-f",
+    join(folder, "dump.sql"),
+    database,
+  );
   return database;
 }

@@ -16,13 +16,14 @@ type Check = (start: Start) => Promise<void>;
 /** The examples that end by themselves and need no server, with a part of what each prints. */
 const OUTPUTS: Readonly<Record<string, string | RegExp>> = {
   "batches/main": "25 items in 3 batches; 1 needed a task of its own\n",
+  consensus: /is rejected: STALE_TOKEN\n.* restarts from its folder, and reads 25 orders\n/,
   "devices/generated.test": /pass 1\n/,
   "devices/grid.test": /pass [1-9]/,
   "emit/door": /^3\n$/,
+  "farm/generated.test": /pass [1-9]/,
   "feeds/tree.test": /pass [1-9]/,
   "feeds/venue.test": /pass 1\n/,
   "follow-node/checkout": "open\nclosed\n",
-  locks: "100 left after 50 changes at once\nshop.orders has it, shop.returns waits\n",
   "model-based-test": "5 of 5 states reached, no difference",
   pipeline: "attic: cancelled CANCELLED\ndecided by 2 of 3",
   "quick-start": "{ reserved: 2 }",
@@ -164,6 +165,12 @@ export const EXAMPLES: Readonly<Record<string, Check>> = {
     expect(killed).toMatch(/md\.beta\.AAPL +SYNCHRONIZED +live/);
     expect(removed).toContain("md.alpha.BTC");
     expect(removed).not.toContain("md.alpha.ETH");
+  },
+
+  async "farm/main"(start) {
+    await using server = await startNatsServer({ jetstream: true });
+    const output = await start({ NATS_URL: server.url }).ended();
+    expect(output).toMatch(/the first pipeline has passed\nthe second pipeline has failed\n$/);
   },
 
   async "swarm/main"(start) {

@@ -26,9 +26,8 @@ type Reader = (page: Page) => Promise<void>;
 /** By page, how its complete programs are run. Other pages have only parts of programs, which are just compiled. */
 export const READERS: Readonly<Record<string, readonly Reader[]>> = {
   README: [restartPump, traceParentAndChild, replayCrash, passTests],
-  "docs/getting-started": [serveFromFolder, passTests],
+  "docs/getting-started": [askPrices, restartPrices, serveFromFolder, passTests],
   "docs/nodes-tutorial": [superviseVenues, passTests],
-  "docs/three-kinds-tutorial": [chargeCar, passTests],
   "docs/guides/child-processes": [addTenant],
   "docs/guides/confine": [rejectPlugin],
   "docs/guides/crashes": [fixCrash],
@@ -50,6 +49,13 @@ const compiled = (file: string): string => file.replace(/ts$/, "js");
 const transcriptsOf = ({ blocks }: Page): string[] =>
   blocks.filter(({ language }) => language === "console").map(({ code }) => code);
 
+/** The output that the page shows below a command. */
+function shownFor(page: Page, command: string): string {
+  const prompt = `$ ${command}\n`;
+  const transcript = transcriptsOf(page).find((each) => each.startsWith(prompt)) ?? expect.fail(command);
+  return transcript.slice(prompt.length);
+}
+
 /** A venue is killed and comes back, and a client changes the plan over NATS. */
 async function superviseVenues(page: Page): Promise<void> {
   const inMemory = page.node([QUIET, "main.js"]);
@@ -70,9 +76,23 @@ async function superviseVenues(page: Page): Promise<void> {
   await overNats.ended("SIGINT");
 }
 
-/** The first step of the tutorial. The later ones run the same program on other storages. */
+async function askPrices(page: Page): Promise<void> {
+  expect(await page.node(["first.js"]).ended()).toBe(shownFor(page, "npx tsx first.ts"));
+}
+
+async function restartPrices({ node }: Page): Promise<void> {
+  const tree = node([QUIET, "tree.js"]);
+  const pid = await tree.printed(/(?<=prices is process )\d+(?=\n)/);
+  await tree.printed(/^SYNCHRONIZED\n/m);
+  process.kill(Number(pid), "SIGKILL");
+  await tree.printed(/^DEGRADED\n.*^prices is process .*^SYNCHRONIZED\n/ms);
+  await tree.ended("SIGINT");
+}
+
+/** The tutorial's server before and after a restart. Its later steps run the same program on other storages. */
 async function serveFromFolder(page: Page): Promise<void> {
-  const [, beforeRestart = "", , afterRestart = ""] = transcriptsOf(page);
+  const [beforeRestart = "", afterRestart = ""] = transcriptsOf(page).filter((each) => each.startsWith("$ curl "));
+  expect(afterRestart).not.toBe("");
   const PORT = String(await freePort());
   for (const shown of [beforeRestart, afterRestart]) {
     const server = page.node(["server.js"], { PORT, STORAGE: "file:./data" });
@@ -100,9 +120,7 @@ async function answerProbes({ node }: Page): Promise<void> {
 }
 
 async function restartPump(page: Page): Promise<void> {
-  const command = "$ npx tsx first.mts\n";
-  const shown = transcriptsOf(page).find((transcript) => transcript.startsWith(command));
-  expect(command + (await page.node(["first.mjs"]).ended())).toBe(shown);
+  expect(await page.node(["first.mjs"]).ended()).toBe(shownFor(page, "npx tsx first.mts"));
 }
 
 async function traceParentAndChild({ blocks, folder, node }: Page): Promise<void> {
@@ -115,25 +133,12 @@ async function traceParentAndChild({ blocks, folder, node }: Page): Promise<void
   const trace = blocks.flatMap(({ code }) => code.match(/^\S+ → \S+: COORD_.*/gm) ?? []);
   expect(trace).not.toEqual([]);
   const parent = node(["parent.mjs"]);
-  // An event's line names the event and its sender. It has no answer, so the child's next line is that of its own event.
-  const lines = trace.map((line) =>
-    line
-      .replace(/ft-machine@1.send$/, "$& start from plant")
-      .replace(/COORD_COMPLETE$/, "COORD_STATUS ft-machine@1.send filled from plant.pump"),
-  );
-  for (const line of lines) await parent.printed(line.includes(" from ") ? `"${line} ` : `"${line}"`);
+  for (const line of trace) await parent.printed(`"${line}"`);
   await parent.ended("SIGINT");
 }
 
 async function replayCrash({ node }: Page): Promise<void> {
   await expect(node(["replay.mjs"]).ended()).rejects.toThrow(/TypeError: .*'cents'.*replay\.mjs:\d/s);
-}
-
-async function chargeCar({ node }: Page): Promise<void> {
-  await using server = await startNatsServer({ jetstream: true });
-  const station = node(["station.js"], { NATS_URL: server.url });
-  await station.printed("car a is gone\n");
-  await station.ended("SIGINT");
 }
 
 async function addTenant({ node }: Page): Promise<void> {

@@ -13,8 +13,30 @@ import { entryPointsOf, importAll, type Release } from "./entry-points.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** The latest release, 0.12.0. */
-export const PREVIOUS = "57807d9c";
+/** The latest release, 0.13.0. It has this build's wire version. */
+export const PREVIOUS = "d29c8da2";
+
+/** The folders of `frozen`, oldest first. */
+export const RECORDED = [
+  "fb408a5",
+  "13405a03",
+  "9c5d8c58",
+  "ffb50437", // 0.2.0
+  "14d962d3", // 0.3.0
+  "ca6f2a5a", // 0.4.0
+  "d39edd44", // 0.5.0
+  "60b15800", // 0.6.0
+  "e67a37e7", // 0.7.0
+  "cc7d8752", // 0.8.0
+  "e6e273f1", // 0.9.0
+  "b4eaf577", // 0.10.0
+  "86c32b17", // 0.11.0
+  "57807d9c", // 0.12.0
+  "d29c8da2", // 0.13.0
+];
+
+/** The last release of the wire version before this build's, 0.12.0. */
+export const FORMER_WIRE = "wire-4";
 
 /**
  * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it

@@ -1,22 +1,30 @@
-/** The replicas are replaced one by one while the application is in use. */
+/** Replicas of the previous release are replaced one by one with this build's, while the application is in use. */
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
 import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/servers/postgres.js";
-import { modulesOf } from "./releases.js";
+import { sized } from "../support/sample.js";
+import { modulesOf, PREVIOUS } from "./releases.js";
 
 const PROGRAM = new URL("deployed-replica.mjs", import.meta.url);
-const TRANSPORTS = ["PostgreSQL", "NATS"];
-const DEPLOYS = 4;
+
+/** The releases of the replicas that follow the first one. Each release is the root while the other one runs beside it. */
+const DEPLOYS = ["current", PREVIOUS, "current", "current"];
+
+const CASES = [
+  { transport: "PostgreSQL", deploys: DEPLOYS.slice(0, sized({ sample: 2, whole: DEPLOYS.length })) },
+  { transport: "NATS", deploys: DEPLOYS.slice(0, sized({ sample: 1, whole: DEPLOYS.length })) },
+];
 
 interface Report {
   readonly effect: string;
   readonly order: string;
 }
 
-test.for(TRANSPORTS)("over %s, each effect of an order happens once during a deploy", async (transport) => {
+test.for(CASES)("over $transport, each effect of an order happens once during a deploy", async (each) => {
+  const { transport, deploys } = each;
   await using nats = transport === "NATS" ? await startNatsServer() : null;
   await using postgres = await startPostgres(await findPostgres());
   const reports: Report[] = [];
@@ -25,9 +33,9 @@ test.for(TRANSPORTS)("over %s, each effect of an order happens once during a dep
   const ticks = (): number => ordersWith("email").filter((order) => order === "tick").length;
 
   let started = 0;
-  async function launch() {
+  async function launch(release: string) {
     const id = `replica${++started}`;
-    const modules = await modulesOf("current");
+    const modules = await modulesOf(release);
     const settings = { id, modules, database: postgres.connectionString, nats: nats?.url, patienceMs: PATIENCE_MS };
     const child = fork(PROGRAM, [JSON.stringify(settings)], { execArgv: [] });
     onTestFinished(() => void child.kill("SIGKILL"));
@@ -53,10 +61,10 @@ test.for(TRANSPORTS)("over %s, each effect of an order happens once during a dep
     };
   }
 
-  const running = [await launch()];
-  for (let deploy = 0; deploy < DEPLOYS; deploy++) {
+  const running = [await launch(PREVIOUS)];
+  for (const release of deploys) {
     await running.at(-1)?.works();
-    running.push(await launch());
+    running.push(await launch(release));
     await Promise.all(running.map((replica) => replica.works()));
     for (const creator of running) for (const worker of running) await creator.echoesAt(worker.id);
     await running.shift()?.stop();

@@ -1,4 +1,4 @@
-/** The processes of a tree are replaced one by one, twice, while its services are in use. */
+/** A tree's processes of the previous release are replaced one by one with this build's, while its services are in use. */
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
@@ -10,9 +10,10 @@ import { temporaryFolder } from "../package/user-shell.js";
 import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/servers/postgres.js";
+import { sized } from "../support/sample.js";
 import { importAll, type Release } from "./entry-points.js";
 import { WAIT } from "./expectations.js";
-import { modulesOf } from "./releases.js";
+import { modulesOf, PREVIOUS } from "./releases.js";
 
 const PROGRAM = new URL("deployed-process.mjs", import.meta.url);
 
@@ -21,6 +22,9 @@ const SLOTS = ["a", "root", "b"] as const;
 
 /** How often the workers declare that their schedules fire. */
 const TICK_MS = 500;
+
+/** A second deploy replaces this build with itself. */
+const DEPLOYS = sized({ sample: 1, whole: 2 });
 
 const ENGINES = ["log", "postgres"] as const;
 
@@ -56,7 +60,7 @@ test("each event, timer, message and tick counts once during a deploy", async ()
   await using postgres = await startPostgres(await findPostgres());
   await using shared = await temporaryFolder();
   const settings = { servers: server.url, folder: shared.folder, database: postgres.connectionString };
-  const running = await deployTwice(settings);
+  const running = await deploy(settings);
   await using audit = await startAudit(server.url, shared.folder);
   await expectEachTickOnce(audit);
   await expectEachOrderOnce(audit);
@@ -66,16 +70,16 @@ test("each event, timer, message and tick counts once during a deploy", async ()
 
 type Running = Record<(typeof SLOTS)[number], Deployed>;
 
-async function deployTwice(settings: {
+async function deploy(settings: {
   readonly servers: string;
   readonly folder: string;
   readonly database: string;
 }): Promise<Running> {
-  const modules = await modulesOf("current");
+  const [previous, current] = await Promise.all([modulesOf(PREVIOUS), modulesOf("current")]);
   let started = 0;
-  const launch = (slot: keyof Running): Deployed =>
+  const launch = (slot: keyof Running, modules: readonly string[]): Deployed =>
     start({ ...settings, role: slot === "root" ? slot : "worker", id: `${slot}-${++started}`, modules });
-  const running = { root: launch("root"), a: launch("a"), b: launch("b") };
+  const running = { root: launch("root", previous), a: launch("a", previous), b: launch("b", previous) };
   const untilAllWork = async (): Promise<void> => {
     await expect.poll(() => running.root.count("leads")).toBeGreaterThan(0);
     const workers = [running.a, running.b];
@@ -85,10 +89,10 @@ async function deployTwice(settings: {
   };
 
   await untilAllWork();
-  for (let deploy = 0; deploy < 2; deploy++) {
+  for (let round = 0; round < DEPLOYS; round++) {
     for (const slot of SLOTS) {
       const replaced = running[slot];
-      running[slot] = launch(slot);
+      running[slot] = launch(slot, current);
       await replaced.stop();
       await untilAllWork();
     }

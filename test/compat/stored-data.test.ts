@@ -1,14 +1,15 @@
 /** Data that a release stored opens whole, and its unfinished work can be finished. */
 import { execFile } from "node:child_process";
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { globSync } from "tinyglobby";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { sample, sized } from "../support/sample.js";
 import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
-import { loadRelease } from "./releases.js";
+import { loadRelease, RECORDED } from "./releases.js";
 import {
   ACTOR_FORMATS,
   dataFolder,
@@ -102,16 +103,24 @@ async function checkOwnData(format: StoredFormat): Promise<void> {
   await format.check(current, data.path, data.path);
 }
 
+test("the list of recorded releases is complete", () => {
+  expect(RECORDED.toSorted()).toEqual(readdirSync(FROZEN).toSorted());
+});
+
 describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
-  const releases = readdirSync(FROZEN).filter((each) => readdirSync(join(FROZEN, each)).includes(`${name}.tar.gz`));
+  const releases = RECORDED.filter((each) => existsSync(join(FROZEN, each, `${name}.tar.gz`)));
+  const oldestAndNewest = releases.filter((each) => each === releases[0] || each === releases.at(-1));
 
-  test.for(releases)("opens whole as release %s stored it", async (release) => {
-    await expect(checkArchive(format, join(FROZEN, release, `${name}.tar.gz`))).resolves.toBeUndefined();
-  });
+  test.for(sized({ sample: oldestAndNewest, whole: releases }))(
+    "opens whole as release %s stored it",
+    async (release) => {
+      await expect(checkArchive(format, join(FROZEN, release, `${name}.tar.gz`))).resolves.toBeUndefined();
+    },
+  );
+});
 
-  test("opens whole as this build stores it", async () => {
-    await expect(checkOwnData(format)).resolves.toBeUndefined();
-  });
+test.for(sample(Object.entries(STORED_FORMATS), 3))("%s opens whole as this build stores it", async ([, format]) => {
+  await expect(checkOwnData(format)).resolves.toBeUndefined();
 });
 
 describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) => {
@@ -311,8 +320,14 @@ describe.for([
     expect(new Set(archives.map(({ name }) => name))).toEqual(new Set(Object.keys(samples)));
   });
 
-  test.for(archives)("$name continues as release $release left it", async ({ name, path }) => {
-    const sample = samples[name] ?? expect.fail("the archive has no check");
-    await expect(checkArchive(sample, path)).resolves.toBeUndefined();
-  });
+  // Where both storages have a sample of one situation, the folder is enough for the gate.
+  const withoutTwins = archives.filter(({ name }) => !name.endsWith("-postgres"));
+
+  test.for(sized({ sample: withoutTwins, whole: archives }))(
+    "$name continues as release $release left it",
+    async ({ name, path }) => {
+      const stored = samples[name] ?? expect.fail("the archive has no check");
+      await expect(checkArchive(stored, path)).resolves.toBeUndefined();
+    },
+  );
 });

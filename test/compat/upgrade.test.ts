@@ -1,4 +1,4 @@
-/** The upgrade of an application from the previous release, which has another wire version, with work waiting. */
+/** The upgrade of an application from the last release of the former wire version, with work waiting. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { cp, readFile, writeFile } from "node:fs/promises";
@@ -12,7 +12,7 @@ import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres } from "../support/servers/postgres.js";
 import { emptyDatabase, loadDump, stopPostgres } from "./postgres-dumps.js";
-import { PREVIOUS } from "./releases.js";
+import { FORMER_WIRE } from "./releases.js";
 import { startProcess, type UpgradeProcess } from "./upgrade-processes.js";
 
 afterAll(stopPostgres);
@@ -22,7 +22,7 @@ interface Storage {
   readonly options: { readonly storage: string; readonly nats?: string };
   /** Changes with every write. */
   contents(): Promise<unknown>;
-  /** Takes a backup with the previous release's tools, and restores it elsewhere. */
+  /** Takes a backup with the old release's tools, and restores it elsewhere. */
   copy(): Promise<Storage>;
 }
 
@@ -69,7 +69,7 @@ async function jetStream(): Promise<Storage> {
       );
     },
     async copy() {
-      const [tool, target] = await Promise.all([startProcess(PREVIOUS), jetStream()]);
+      const [tool, target] = await Promise.all([startProcess(FORMER_WIRE), jetStream()]);
       const files = await tool.ask("saveStreams", { nats: server.url, folder: await newFolder() });
       await tool.ask("restoreStreams", { nats: target.options.nats, files });
       await tool.stop();
@@ -111,7 +111,7 @@ describe.for([
 ])("on $name", ({ create, tooNew }) => {
   test("work goes on after the stop, the old release then writes nothing, and the backup is the way back", async () => {
     const storage = await create();
-    const old = await startReplica(PREVIOUS, storage);
+    const old = await startReplica(FORMER_WIRE, storage);
     await old.ask("place", "a");
     await old.stop();
     const backup = await storage.copy();
@@ -122,10 +122,10 @@ describe.for([
     await upgraded.stop();
 
     const contents = await storage.contents();
-    await expect(startReplica(PREVIOUS, storage)).rejects.toThrow(tooNew);
+    await expect(startReplica(FORMER_WIRE, storage)).rejects.toThrow(tooNew);
     expect(await storage.contents()).toEqual(contents);
 
-    expect(await (await startReplica(PREVIOUS, backup)).ask("finish")).toEqual(finished("a"));
+    expect(await (await startReplica(FORMER_WIRE, backup)).ask("finish")).toEqual(finished("a"));
   });
 });
 
@@ -137,7 +137,7 @@ describe.for([
 
   test("a new replica waits while old ones come and go, and starts when the last one is killed", async () => {
     const storage = await create();
-    const first = await startReplica(PREVIOUS, storage);
+    const first = await startReplica(FORMER_WIRE, storage);
     await first.ask("place", "a");
     const upgraded = await startProcess("current");
     let isReady = false;
@@ -146,7 +146,7 @@ describe.for([
     await expect.poll(() => upgraded.warnings.join("\n")).toMatch(WAITS);
 
     // An old replica could neither start nor take over after a migration.
-    const second = await startReplica(PREVIOUS, storage);
+    const second = await startReplica(FORMER_WIRE, storage);
     await first.stop();
     await expect.poll(() => second.ask("isRoot")).toBe(true);
     await second.ask("place", "b");
@@ -159,7 +159,7 @@ describe.for([
 
   test("a start that times out names the old release and the step, and the old replica serves on", async () => {
     const storage = await create();
-    const old = await startReplica(PREVIOUS, storage);
+    const old = await startReplica(FORMER_WIRE, storage);
     await expect(startReplica("current", storage, { startTimeoutMs: 5_000 })).rejects.toMatchObject({
       code,
       message: expect.stringContaining(`with fractal-tree 0.12 or earlier; ${UPGRADE_STEP}`),
@@ -171,27 +171,27 @@ describe.for([
 
 test("a new replica leaves a folder alone while an old one holds it", async () => {
   const storage = await folder();
-  const old = await startReplica(PREVIOUS, storage);
+  const old = await startReplica(FORMER_WIRE, storage);
   await old.ask("place", "a");
   await expect(startReplica("current", storage)).rejects.toThrow(/in use/);
   await old.stop();
-  expect(await (await startReplica(PREVIOUS, storage)).ask("finish")).toEqual(finished("a"));
+  expect(await (await startReplica(FORMER_WIRE, storage)).ask("finish")).toEqual(finished("a"));
 });
 
 test("the command migrate waits for the old replicas' stop", async () => {
   const storage = await postgres();
-  const old = await startReplica(PREVIOUS, storage);
+  const old = await startReplica(FORMER_WIRE, storage);
   const migration = runCommand(storage, "migrate");
   const [waiting] = await once(migration.child.stderr ?? expect.fail("no stderr"), "data");
   expect(waiting).toContain(`with fractal-tree 0.12 or earlier; ${UPGRADE_STEP}`);
-  await (await startReplica(PREVIOUS, storage)).stop();
+  await (await startReplica(FORMER_WIRE, storage)).stop();
   await old.stop();
   expect((await migration).stdout).toContain("application: updated to version 9");
 });
 
 test("new tools and replicas that may not migrate name the other release, and the backup", async () => {
   const storage = await postgres();
-  const old = await startReplica(PREVIOUS, storage);
+  const old = await startReplica(FORMER_WIRE, storage);
   const failureOf = (...args: string[]) => runCommand(storage, ...args).catch(({ stdout, stderr }) => stdout + stderr);
   await expect(startReplica("current", storage, { autoMigrate: false })).rejects.toThrow(UPGRADE_STEP);
   for (const command of [["task", "list"], ["doctor"]]) {
@@ -210,22 +210,24 @@ test("new tools and replicas that may not migrate name the other release, and th
 
 test("an orchestrator without an application waits for an old one, which then cannot start again", async () => {
   const { storage } = (await postgres()).options;
-  const [old, upgraded] = await Promise.all([startProcess(PREVIOUS), startProcess("current")]);
+  const [old, upgraded] = await Promise.all([startProcess(FORMER_WIRE), startProcess("current")]);
   await old.ask("startOrchestrator", storage);
   await old.ask("startRun", "a");
   const start = upgraded.ask("startOrchestrator", storage);
-  const other = await startProcess(PREVIOUS);
+  const other = await startProcess(FORMER_WIRE);
   await other.ask("startOrchestrator", storage);
   await other.ask("startRun", "b");
   await Promise.all([old.stop(), other.stop()]);
   await start;
   expect(await upgraded.ask("runIds")).toEqual(expect.arrayContaining(["a", "b"]));
-  await expect((await startProcess(PREVIOUS)).ask("startOrchestrator", storage)).rejects.toThrow("by a newer release");
+  await expect((await startProcess(FORMER_WIRE)).ask("startOrchestrator", storage)).rejects.toThrow(
+    "by a newer release",
+  );
 });
 
 test("the lease of a killed orchestrator does not hold up the upgrade if the clock was once ahead", async () => {
   const { storage } = (await postgres()).options;
-  const [old, upgraded] = await Promise.all([startProcess(PREVIOUS), startProcess("current")]);
+  const [old, upgraded] = await Promise.all([startProcess(FORMER_WIRE), startProcess("current")]);
   await old.ask("startOrchestrator", storage);
   await old.ask("startRun", "a");
   await expect.poll(() => query(storage, "select from fractal_tree.workflow_orchestrators")).toHaveLength(1);
@@ -237,7 +239,7 @@ test("the lease of a killed orchestrator does not hold up the upgrade if the clo
 
 test("a tree from parts keeps its tables open to the old release until the new one leads", async () => {
   const { storage } = (await postgres()).options;
-  const [old, upgraded, tool] = await Promise.all([PREVIOUS, "current", PREVIOUS].map(startProcess));
+  const [old, upgraded, tool] = await Promise.all([FORMER_WIRE, "current", FORMER_WIRE].map(startProcess));
   const parts = ["postgresBacklog", "postgresActors"];
   assert(old && upgraded && tool);
   await old.ask("startFromParts", storage);
@@ -255,7 +257,7 @@ test("a tree from parts keeps its tables open to the old release until the new o
 
 test("both releases' connectApp write to old replicas, and the old one writes nothing after the upgrade", async () => {
   const storage = await postgres();
-  const [old, producer] = await Promise.all([startReplica(PREVIOUS, storage), startProcess(PREVIOUS)]);
+  const [old, producer] = await Promise.all([startReplica(FORMER_WIRE, storage), startProcess(FORMER_WIRE)]);
   await old.ask("place", "a");
   expect(await producer.ask("produce", storage.options.storage)).toEqual(["written", "written", "written"]);
   const newProducer = await startProcess("current");
@@ -276,7 +278,7 @@ test("both releases' connectApp write to old replicas, and the old one writes no
 
 test("an old site goes on alone under a new head office, and its linked tasks wait for its upgrade", async () => {
   await using nats = await startNatsServer();
-  const [office, site] = await Promise.all([startProcess("current"), startProcess(PREVIOUS)]);
+  const [office, site] = await Promise.all([startProcess("current"), startProcess(FORMER_WIRE)]);
   const atSite = { nats: nats.url, dir: await newFolder() };
   await office.ask("startOffice", { nats: nats.url, dir: await newFolder() });
   await site.ask("startSite", atSite);

@@ -18,6 +18,7 @@ import { finishRuns, writeRuns } from "./stored-runs.js";
 import { finishSagas, writeSagas } from "./stored-sagas.js";
 import { finishSchedules, SCHEDULES_LOG, writeSchedules } from "./stored-schedules.js";
 import { finishServices, ROOTS, writeServices } from "./stored-services.js";
+import { signalSchemasInPostgres } from "./stored-signal-schemas.js";
 import { taskStagesInPostgres } from "./stored-task-stages.js";
 
 /** Frozen data, with the check that it opens whole and that its work can be finished. */
@@ -236,6 +237,7 @@ export const STORED_FORMATS: Readonly<Record<string, StoredFormat>> = {
   "task-stages": taskStagesInPostgres,
   "crashed-actors": crashedActorsInFolder,
   "confined-backup": confinedBackup,
+  "signal-schemas": signalSchemasInPostgres,
 };
 
 /** When and where a frozen archive was written; it holds this as `origin.json`. */

@@ -27,9 +27,6 @@ const EXAMPLE: IntendedChange = {
 const CHANGES = [EXAMPLE, ...INTENDED_CHANGES];
 const WORK = drawWork(new Dice(1));
 
-const [EVENTS, DELAY] = ["events to another process", "delay of events to another process"];
-const RESTART = "restart of a listed child";
-
 /** The histories of each intended change, by its `what`. */
 const HISTORIES: Readonly<Record<string, { readonly excused: Loss; readonly others: Readonly<Record<string, Loss>> }>> =
   {
@@ -38,22 +35,6 @@ const HISTORIES: Readonly<Record<string, { readonly excused: Loss; readonly othe
       others: {
         "the tasks only had to wait": lossOf(WORK, "kept runs", { "completed tasks": [8, 8] }),
         "fewer runs complete": lossOf(WORK, "completed runs", { "completed tasks": [0, 8] }),
-      },
-    },
-    "events that were dropped at their sender's stop arrive late instead": {
-      excused: lossOf(WORK, DELAY, { [EVENTS]: [27, 30], [DELAY]: [60, 600] }),
-      others: {
-        "no more events arrive": lossOf(WORK, DELAY, { [EVENTS]: [30, 30], [DELAY]: [60, 600] }),
-        "the further events cannot explain it": lossOf(WORK, DELAY, { [EVENTS]: [100, 101], [DELAY]: [60, 600] }),
-        "another measure is worse": lossOf(WORK, RESTART, { [EVENTS]: [27, 30], [RESTART]: [200, 600] }),
-      },
-    },
-    "a crashed child restarts after its backoff, without waiting for answers to its last events": {
-      excused: lossOf(WORK, RESTART, { [RESTART]: [360, 200] }),
-      others: {
-        "it restarts before its backoff": lossOf(WORK, RESTART, { [RESTART]: [360, 100] }),
-        "it restarts later": lossOf(WORK, RESTART, { [RESTART]: [200, 360] }),
-        "another measure is worse": lossOf(WORK, EVENTS, { [EVENTS]: [300, 200], [RESTART]: [360, 200] }),
       },
     },
   };

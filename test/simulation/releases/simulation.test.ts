@@ -1,6 +1,7 @@
 /** A few seeds of the comparison with the previous release. `many-seeds.test.ts` runs more before a release. */
 import { expect, test } from "vitest";
 import { PREVIOUS } from "../../compat/releases.js";
+import { sample } from "../../support/sample.js";
 import { CURRENT, loadBuild } from "./builds.js";
 import { compareSeed, hasLoss } from "./compare.js";
 import { describe } from "./report.js";
@@ -17,11 +18,14 @@ test.each(SEEDS)("the programs of seed %i do no worse than on the previous relea
   }
 });
 
-test.each(SEEDS)("the programs of seed %i have equal results when a build is compared with itself", async (seed) => {
-  const comparisons = await compareSeed({ older: builds.newer, newer: builds.newer }, seed);
-  expect(comparisons).toHaveLength(seed % 2 === 0 ? 4 : 3);
-  for (const { older, newer, findings } of comparisons) {
-    expect(newer).toEqual(older);
-    expect(findings).toEqual([]);
-  }
-});
+test.each(sample(SEEDS.toReversed(), 1))(
+  "the programs of seed %i have equal results when a build is compared with itself",
+  async (seed) => {
+    const comparisons = await compareSeed({ older: builds.newer, newer: builds.newer }, seed);
+    expect(comparisons).toHaveLength(seed % 2 === 0 ? 4 : 3);
+    for (const { older, newer, findings } of comparisons) {
+      expect(newer).toEqual(older);
+      expect(findings).toEqual([]);
+    }
+  },
+);
