@@ -13,7 +13,7 @@ import { Stage } from "./stage.js";
 
 const MARKUP = "<img src=x>";
 const CALM = "Nothing needs attention";
-const stage = new Stage();
+const stage = Stage.withoutShop();
 
 const charge = fromTask(task("charge", operation<void, void>()));
 const notify = fromPromise(() => Promise.reject(new Error("the mail server is down")));

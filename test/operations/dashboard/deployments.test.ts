@@ -13,6 +13,7 @@ import { type Dashboard, dashboard, type DashboardOptions } from "../../../src/d
 import { createNode, machineAt, type Node } from "../../../src/index.js";
 import { listen } from "../../../src/operations/dashboard/listen.js";
 import { tasks } from "../../../src/services.js";
+import { sample } from "../../support/sample.js";
 import { startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { freePort } from "../../support/ports.js";
@@ -54,7 +55,7 @@ async function operate(link: string): Promise<string> {
   return (await tasks(stage.client).explain(id)).state;
 }
 
-test.each(["/admin/ops", "/admin/ops/"])("an operator works at %s in a router of Express", async (path) => {
+test.each(sample(["/admin/ops", "/admin/ops/"], 1))("an operator works at %s in a router of Express", async (path) => {
   const board = boardWith();
   const app = express().use(express.json()).use("/admin", express.Router().use("/ops", board));
   expect(await operate(board.link((await served(app)) + path))).toBe("cancelled");
@@ -97,13 +98,16 @@ async function startTlsProxy(port: number, target: string, keepsHost: boolean): 
   await session.send("Security.setIgnoreCertificateErrors", { ignore: true });
 }
 
-test.each([true, false])("an operator works behind a TLS proxy in origins (it keeps Host: %s)", async (keepsHost) => {
-  const port = await freePort();
-  const origin = `https://ops.localhost:${port}`;
-  const board = boardWith({ origins: [origin] });
-  await startTlsProxy(port, await served(board), keepsHost);
-  expect(await operate(board.link(`${origin}/ops`))).toBe("cancelled");
-});
+test.each(sample([true, false], 1))(
+  "an operator works behind a TLS proxy in origins (it keeps Host: %s)",
+  async (keepsHost) => {
+    const port = await freePort();
+    const origin = `https://ops.localhost:${port}`;
+    const board = boardWith({ origins: [origin] });
+    await startTlsProxy(port, await served(board), keepsHost);
+    expect(await operate(board.link(`${origin}/ops`))).toBe("cancelled");
+  },
+);
 
 test("behind a TLS proxy that is not in origins, the page or its first action names the option", async () => {
   const board = boardWith();

@@ -8,7 +8,7 @@ import { explainNode } from "../../../src/operations/observe/node-explanation.js
 import { showFarm } from "./machine-stage.js";
 import { Stage } from "./stage.js";
 
-const stage = new Stage();
+const stage = Stage.withoutShop();
 
 const cow = createMachine({
   id: "cow",

@@ -15,7 +15,7 @@ import { startTcpProxy } from "../../support/servers/tcp-proxy.js";
 import { Stage } from "./stage.js";
 
 const AT_OSLO = { needs: { site: "hq.oslo" } };
-const stage = new Stage();
+const stage = Stage.withoutShop();
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -4,10 +4,11 @@ import { type AnyStateMachine, createMachine } from "xstate";
 import { dashboard } from "../../../src/dashboard.js";
 import { createNode, machineAt, memoryTransport, type Node } from "../../../src/index.js";
 import { PATIENCE_MS } from "../../support/patience.js";
+import { sample } from "../../support/sample.js";
 import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
 
-const stage = new Stage();
+const stage = Stage.withoutShop();
 
 const match = createMachine({ initial: "waiting", states: { waiting: { on: { begin: "playing" } }, playing: {} } });
 
@@ -81,18 +82,23 @@ const LONG_IDS = [
   ),
 ];
 
-test.for([
+const VIEWS = [
   { width: 1280, route: "tree" },
   { width: 1280, route: "tree?q=lobby" },
-  { width: 390, route: "tree" },
   { width: 390, route: "tree?q=lobby" },
-])("long ids look different from each other at $width pixels, in $route", async ({ width, route }) => {
-  const { page } = stage;
-  await page.setViewportSize({ width, height: 1_200 });
-  await showLobby(LONG_IDS);
-  await stage.open(route);
-  const wholeName = `${route === "tree" ? "" : "lobby."}${LONG_IDS[0]}`;
-  await page.getByRole("link", { name: wholeName, exact: true }).waitFor();
-  await expect.poll(async () => new Set(await page.evaluate<string[]>(VISIBLE_NAMES)).size).toBe(LONG_IDS.length + 1);
-  await stage.look(`long-ids-${width}-${route === "tree" ? "nested" : "flat"}`);
-});
+  { width: 390, route: "tree" },
+];
+
+test.for(sample(VIEWS, 2))(
+  "long ids look different from each other at $width pixels, in $route",
+  async ({ width, route }) => {
+    const { page } = stage;
+    await page.setViewportSize({ width, height: 1_200 });
+    await showLobby(LONG_IDS);
+    await stage.open(route);
+    const wholeName = `${route === "tree" ? "" : "lobby."}${LONG_IDS[0]}`;
+    await page.getByRole("link", { name: wholeName, exact: true }).waitFor();
+    await expect.poll(async () => new Set(await page.evaluate<string[]>(VISIBLE_NAMES)).size).toBe(LONG_IDS.length + 1);
+    await stage.look(`long-ids-${width}-${route === "tree" ? "nested" : "flat"}`);
+  },
+);

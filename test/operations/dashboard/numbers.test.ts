@@ -4,7 +4,7 @@ import { dashboard } from "../../../src/dashboard.js";
 import { Stage } from "./stage.js";
 import { placeOrder, startWebShop } from "./web-shop.js";
 
-const stage = new Stage();
+const stage = Stage.withoutShop();
 
 /** The numbers that take more than one line, or reach out of their tile. */
 const BROKEN = `(() => {

@@ -12,7 +12,7 @@ import { failureOf, folderWith } from "../../workstreams/kit.js";
 import { Stage } from "./stage.js";
 
 const ONCE = { retry: { maxAttempts: 1 } };
-const stage = new Stage();
+const stage = Stage.withoutShop();
 const review = workflow("review", operation<void, void>())
   .signal("approve", "approved", z.object({ by: z.string() }))
   .build();

@@ -9,7 +9,7 @@ import { PATIENCE_MS } from "../../support/patience.js";
 import { PATIENT } from "./shop.js";
 import { expectNoReplicas, Stage } from "./stage.js";
 
-const stage = new Stage();
+const stage = Stage.withoutShop();
 const DIAGRAM = "Sequence diagram";
 const QUIET = { ...PATIENT, heartbeat: { minMs: 5_000, maxMs: 10_000 }, initTimeoutMs: PATIENCE_MS };
 

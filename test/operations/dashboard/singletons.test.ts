@@ -9,7 +9,7 @@ import { PATIENCE_MS } from "../../support/patience.js";
 import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { Stage } from "./stage.js";
 
-const stage = new Stage();
+const stage = Stage.withoutShop();
 
 test("a standby needs no attention, and a singleton that runs nowhere does", async () => {
   await using postgres = await startPostgres(await findPostgres());

@@ -7,6 +7,7 @@ import { listen } from "../../../src/operations/dashboard/listen.js";
 import { type Client, createClient, type Node, type Transport } from "../../../src/index.js";
 import { connectNats } from "../../../src/nats.js";
 import { startChromium } from "../../support/chromium.js";
+import { IS_WHOLE } from "../../support/sample.js";
 import { type NatsServer, startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { PATIENT, startShop } from "./shop.js";
@@ -23,6 +24,21 @@ export const SCREENSHOTS = process.env["SCREENSHOTS"];
 /** The headings of the tables that are wider than their room. */
 const CUT_OFF = `[...document.querySelectorAll("main, .scrolls:has(> table), [role=treegrid]")]
   .filter((part) => part.scrollWidth > part.clientWidth + 1).map((part) => part.innerText.split("\\n")[0])`;
+
+/** An accessibility scan is slow, so the sample has one picture of each kind of screen, and of each theme and width. */
+const SCANNED_IN_SAMPLE: ReadonlySet<string> = new Set([
+  "overview-calm",
+  "overview-troubled",
+  "actors",
+  "actors-narrow",
+  "paused-type",
+  "signal",
+  "schedules",
+  "tree-with-crash",
+  "machine-sequence",
+  "machine-events",
+  "troubled-node",
+]);
 
 /** Otherwise a root lists no live actors for a part of its patient `deadMs`. */
 export function expectNoReplicas(root: Node): void {
@@ -43,15 +59,20 @@ export class Stage {
   readonly #ends: (() => Promise<unknown>)[] = [];
 
   /** For the tests of one file. An uncaught error of the page, or a breach of its policy, fails the test. */
-  constructor(options: DashboardOptions = {}) {
+  constructor(options: DashboardOptions = {}, { hasShop = true } = {}) {
     beforeAll(async () => {
-      await Promise.all([this.#startTree(options), this.#startBrowser()]);
-      await this.page.goto(this.#board.link(this.url));
+      await Promise.all([hasShop ? this.#startTree(options) : this.#startServer(), this.#startBrowser()]);
+      if (hasShop) await this.page.goto(this.#board.link(this.url));
     });
     afterEach(() => expect(this.#errors.splice(0)).toEqual([]));
     afterAll(async () => {
       for (const end of this.#ends.toReversed()) await end();
     });
+  }
+
+  /** Starts only the browser and the NATS server, for tests that bring their own tree and dashboard. */
+  static withoutShop(): Stage {
+    return new Stage({}, { hasShop: false });
   }
 
   /** Replaces the handler. By default ada may do everything, and see all but passwords. */
@@ -94,7 +115,7 @@ export class Stage {
     await page.locator("[aria-busy]").first().waitFor({ state: "detached" });
     const part = card === undefined ? page : page.locator(`section[aria-label="${card}"]`);
     if (SCREENSHOTS) await part.screenshot({ path: `${SCREENSHOTS}/${name}.png`, caret: "initial" });
-    await this.checkAccessibility();
+    if (IS_WHOLE || SCANNED_IN_SAMPLE.has(name)) await this.checkAccessibility();
     if ((page.viewportSize()?.width ?? 0) >= 1280) expect(await page.evaluate(CUT_OFF)).toEqual([]);
   }
 
@@ -108,9 +129,13 @@ export class Stage {
     ).toEqual([]);
   }
 
-  async #startTree(options: DashboardOptions): Promise<void> {
+  async #startServer(): Promise<void> {
     this.server = await startNatsServer();
     this.#ends.push(() => this.server.stop());
+  }
+
+  async #startTree(options: DashboardOptions): Promise<void> {
+    await this.#startServer();
     const transport = (this.transport = await connectNats({ servers: this.server.url, tree: "shop" }));
     this.#ends.push(() => transport.close());
     this.node = await startShop(transport);

@@ -17,7 +17,7 @@ const MARKUP = "<img src=x onerror=alert(1)>";
 const TROUBLE = `${MARKUP} at wss://ada:hunter2@beta.example\u001B[2J`;
 const SHOWN = `${MARKUP} at wss://***@beta.example`;
 
-const stage = new Stage();
+const stage = Stage.withoutShop();
 
 const venue = createMachine({
   initial: "online",

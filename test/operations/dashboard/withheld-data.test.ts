@@ -13,6 +13,7 @@ import type { PayloadPolicy } from "../../../src/operations/observe/payloads.js"
 import { prometheusMetrics } from "../../../src/prometheus.js";
 import { KeepingLogger } from "../../../src/tree/node/core/last-events.js";
 import { eventually } from "../../support/eventually.js";
+import { IS_WHOLE, sample, sized } from "../../support/sample.js";
 import { BARE, DATA, failEverything, NAMED, orderOf, startShop, type Subject, WAYS } from "./failing-shop.js";
 
 const TOKEN = "a-token-for-this-test";
@@ -27,8 +28,13 @@ interface Output {
 
 interface Answer extends Output {
   readonly reading: string;
+  /** That of the subject. */
+  readonly kind: Subject[string] | undefined;
   readonly isOk: boolean;
 }
+
+/** In the sample, a reading that rejects so many subjects of a kind, and answers none, is taken to be for other kinds. */
+const REJECTIONS_MAX = sized({ sample: 3, whole: Infinity });
 
 /** Asks each reading that exists about each subject, with those of the subject's parameters that it takes. */
 async function readAll(url: string, subjects: readonly Subject[]): Promise<Answer[]> {
@@ -40,12 +46,24 @@ async function readAll(url: string, subjects: readonly Subject[]): Promise<Answe
           Object.entries({ ...subject, withCrash: true, limit: 200 }).filter(([name]) => name in params),
         ),
       );
-    for (const given of new Set([{}, ...subjects].map(taken))) {
+    const asked = new Set<string>();
+    for (const subject of [{}, ...subjects] as readonly Subject[]) {
+      const [given, kind] = [taken(subject), subject["kind"]];
+      const earlier = answers.filter((answer) => answer.reading === reading && answer.kind === kind);
+      const isForOtherKinds =
+        kind !== undefined && earlier.length >= REJECTIONS_MAX && !earlier.some(({ isOk }) => isOk);
+      if (asked.has(given) || isForOtherKinds) continue;
+      asked.add(given);
       const response = await fetch(`${url}?read=${reading}&params=${encodeURIComponent(given)}`, { headers });
-      answers.push({ reading, source: `${reading} ${given}`, isOk: response.ok, text: await response.text() });
+      answers.push({ reading, kind, source: `${reading} ${given}`, isOk: response.ok, text: await response.text() });
     }
   }
   return answers;
+}
+
+function sampleOfEachKind(subjects: readonly Subject[]): Subject[] {
+  const ofKind = (kind: unknown): readonly Subject[] => subjects.filter((subject) => subject["kind"] === kind);
+  return [...new Set(subjects.map(({ kind }) => kind))].flatMap((kind) => sample(ofKind(kind), 6));
 }
 
 /** The actions that make users' code fail, and answer with its error. */
@@ -111,7 +129,11 @@ async function probe(app: App, metrics: ReturnType<typeof prometheusMetrics>): P
   return [...answers, { source: "app.health", text: JSON.stringify(app.health) }];
 }
 
-async function observeFailures(access: { readonly payloads?: PayloadPolicy }, revealPayloads: boolean) {
+async function observeFailures(
+  access: { readonly payloads?: PayloadPolicy },
+  revealPayloads: boolean,
+  choose = (all: readonly Subject[]) => all,
+) {
   const [metrics, spans, keptLines, log] = [prometheusMetrics(), recordSpans(), recordKeptLines(), [] as string[]];
   const keep = (fields: object, message: string): void => void log.push(JSON.stringify([fields, message]));
   const logger = { debug: (): void => {}, info: keep, warn: keep, error: keep };
@@ -128,7 +150,7 @@ async function observeFailures(access: { readonly payloads?: PayloadPolicy }, re
 
   const subjects = await failEverything(app);
   const acted = await actAll(url, app);
-  const answers = await readAll(url, subjects);
+  const answers = await readAll(url, choose(subjects));
   await eventually(() => expect(inspected.text).toContain("xstate.error.actor"));
   const crashes = log.filter((line) => line.includes('"machine.crashed"'));
   expect(
@@ -158,11 +180,13 @@ function withoutPayloads({ source, text }: Output): Output {
   return { source, text: JSON.stringify(JSON.parse(text, dropShown)) };
 }
 
-test.each([
+test.for([
   ["with default settings", false],
   ["with default settings, when the nodes reveal payloads", true],
-])("no output has data %s", async (_, revealPayloads) => {
-  const { answers, inspected, others, log } = await observeFailures({}, revealPayloads);
+] as const)("no output has data %s", async ([, revealPayloads], { skip }) => {
+  skip(!IS_WHOLE && !revealPayloads, "nodes that reveal payloads give the outputs more data to withhold");
+  // The next test reads every subject, and fails for any marker outside a payload.
+  const { answers, inspected, others, log } = await observeFailures({}, revealPayloads, sampleOfEachKind);
   expect(leaksIn([...answers, inspected, ...others], MARKERS)).toEqual([]);
   expect(answers.map(({ text }) => text).join()).toContain("an object with the fields status, iban");
 
