@@ -1,18 +1,19 @@
 /** A child's descendants end with it, and with its supervisor's process. */
+/* oxlint-disable no-shadow -- concurrent tests take `expect` from their context */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, type TestContext } from "vitest";
 import { Watchdog } from "../../src/processes/watchdog.js";
-import { isRunning, runProgram } from "./processes.js";
+import { isRunning, runProgramIn } from "./processes.js";
 import { moduleUrl } from "./program-url.js";
 
-async function runTree(...args: readonly string[]) {
-  const { child, output } = runProgram("nested.mjs", ...args);
-  await expect.poll(output).toContain("ready");
+async function runTree(context: TestContext, ...args: readonly string[]) {
+  const { child, output } = runProgramIn(context, "nested.mjs", ...args);
+  await context.expect.poll(output).toContain("ready");
   const pids = Array.from(output().matchAll(/^(?:pid|middle) (\d+)/gm), ([, pid]) => Number(pid));
   const running = (): number[] => pids.filter(isRunning);
-  onTestFinished(() => running().forEach((pid) => process.kill(pid, "SIGKILL")));
-  expect(running()).not.toEqual([]);
+  context.onTestFinished(() => running().forEach((pid) => process.kill(pid, "SIGKILL")));
+  context.expect(running()).not.toEqual([]);
   return { child, output, running, middle: Number(/middle (\d+)/.exec(output())?.[1]) };
 }
 
@@ -22,28 +23,35 @@ function watchdogsOf(parent: number): number[] {
   return Array.from(rows, ([, pid]) => Number(pid));
 }
 
-test.each(["process", "thread"])("the descendants of a %s end when it crashes", async (kind) => {
-  const { child, running } = await runTree(kind);
+test.concurrent.for(["process", "thread"])("the descendants of a %s end when it crashes", async (kind, context) => {
+  const { expect } = context;
+  const { child, running } = await runTree(context, kind);
   child.kill("SIGUSR2");
   await expect.poll(running).toEqual([]);
   expect(child.exitCode).toBeNull();
 });
 
-test.each(["flat", "process", "thread"])("all processes end when the top process is killed: %s", async (kind) => {
-  const { child, running } = await runTree(kind);
-  child.kill("SIGKILL");
-  await expect.poll(running).toEqual([]);
-});
+test.concurrent.for(["flat", "process", "thread"])(
+  "all processes end when the top process is killed: %s",
+  async (kind, context) => {
+    const { expect } = context;
+    const { child, running } = await runTree(context, kind);
+    child.kill("SIGKILL");
+    await expect.poll(running).toEqual([]);
+  },
+);
 
-test("a frozen child ends when its supervisor's process is killed", async () => {
-  const { child, running, middle } = await runTree("process");
+test.concurrent("a frozen child ends when its supervisor's process is killed", async (context) => {
+  const { expect } = context;
+  const { child, running, middle } = await runTree(context, "process");
   process.kill(middle, "SIGSTOP");
   child.kill("SIGKILL");
   await expect.poll(running).toEqual([]);
 });
 
-test("outlivesParent spares a child's descendants until the child ends", async () => {
-  const { child, running, middle } = await runTree("lasting");
+test.concurrent("outlivesParent spares a child's descendants until the child ends", async (context) => {
+  const { expect } = context;
+  const { child, running, middle } = await runTree(context, "lasting");
   expect(watchdogsOf(child.pid as number)).toEqual([]);
   child.kill("SIGKILL");
   await once(child, "exit");
@@ -52,8 +60,9 @@ test("outlivesParent spares a child's descendants until the child ends", async (
   await expect.poll(running).toEqual([]);
 });
 
-test("Ctrl-C stops the programs in order, and the watchdog does not keep the process alive", async () => {
-  const { child, output, running } = await runTree("flat");
+test.concurrent("Ctrl-C stops the programs in order, and the watchdog does not keep the process alive", async (context) => {
+  const { expect } = context;
+  const { child, output, running } = await runTree(context, "flat");
   const watchdogs = watchdogsOf(child.pid as number);
   expect(watchdogs).toHaveLength(1);
   process.kill(-(child.pid as number), "SIGINT");

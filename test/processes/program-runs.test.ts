@@ -1,3 +1,4 @@
+/* oxlint-disable no-shadow -- concurrent tests take `expect` from their context */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createReadStream } from "node:fs";

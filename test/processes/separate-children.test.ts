@@ -88,7 +88,7 @@ describe.each(KINDS)("$name", (kind) => {
   const { starter } = kind;
 
   /** For rules that both kinds get from the same code. The sample tests them with a process. */
-  const commonTest = test.runIf(IS_WHOLE || kind === KINDS.at(-1));
+  const testsCommonRules = IS_WHOLE || kind === KINDS.at(-1);
 
   /** The sample gives each case to one kind, in turn. */
   function shareOf<Case>(cases: readonly Case[]): readonly Case[] {
@@ -134,7 +134,7 @@ describe.each(KINDS)("$name", (kind) => {
     expect(await shop.command("orders", "who")).toMatchObject({ generation: 2 });
   });
 
-  commonTest("is the same after its parent stood still", async () => {
+  test.runIf(testsCommonRules)("is the same after its parent stood still", async () => {
     const { shop, exits } = await supervise(starter());
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500);
     expect(await shop.command("orders", "who")).toMatchObject({ generation: 1 });
@@ -154,7 +154,7 @@ describe.each(KINDS)("$name", (kind) => {
   });
 
   // Its usual time to exit was as long as the usual time to end: each ordered stop ended in a kill.
-  commonTest("ends in order by default, although something keeps its loop alive", async () => {
+  test.runIf(testsCommonRules)("ends in order by default, although something keeps its loop alive", async () => {
     const { shop } = await supervise(starter({ misbehaviour: "keeps a handle" }, ["takes the usual time"]));
     const decisions: string[] = [];
     shop.on("supervision.decided", ({ decision }) => decisions.push(decision));
@@ -182,7 +182,7 @@ describe.each(KINDS)("$name", (kind) => {
     await expect(starter({ misbehaviour }).start(contextFor())).rejects.toMatchObject(error);
   });
 
-  commonTest("that fails to build tells the stack of where it did", async () => {
+  test.runIf(testsCommonRules)("that fails to build tells the stack of where it did", async () => {
     const failing = starter({ misbehaviour: "fails to build" }).start(contextFor());
     await expect(failing).rejects.toHaveProperty("stack", expect.stringContaining("programs/child.mjs"));
   });

@@ -12,6 +12,7 @@ import { afterEach, expect, test } from "vitest";
 import { childProcess, createNode, memoryTransport, type Node } from "../../src/index.js";
 import { processMark } from "../../src/tree/supervision/starter-mark.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { isRunning } from "./processes.js";
 import { programUrl } from "./program-url.js";
 
 const PARENT = programUrl("parent.mjs");
@@ -62,13 +63,13 @@ test("a child ends when its parent's process is killed, also with other work in 
   const { parent, pid, ready } = await runParent({ misbehaviour: "keeps a handle" });
   await ready;
   await kill(parent);
-  await expect.poll(() => isAlive(pid)).toBe(false);
+  await expect.poll(() => isRunning(pid)).toBe(false);
 });
 
 test("a child that is still making its node ends when its parent's process is killed", async () => {
   const { parent, pid } = await runParent({ misbehaviour: "never builds" });
   await kill(parent);
-  await expect.poll(() => isAlive(pid)).toBe(false);
+  await expect.poll(() => isRunning(pid)).toBe(false);
 });
 
 /** A program that is told nothing yet; it has other work in its loop. */
@@ -99,8 +100,8 @@ test("a child that outlives its parent goes on, in a process group of its own", 
   await Promise.all([lasting.ready, usual.ready]);
   expect(() => process.kill(-lasting.pid, 0)).not.toThrow();
   await Promise.all([kill(lasting.parent), kill(usual.parent)]);
-  await expect.poll(() => isAlive(usual.pid)).toBe(false);
-  expect(isAlive(lasting.pid)).toBe(true);
+  await expect.poll(() => isRunning(usual.pid)).toBe(false);
+  expect(isRunning(lasting.pid)).toBe(true);
 });
 
 // A child's program said nothing and did not end: it waited to be told what to run.

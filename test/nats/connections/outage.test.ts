@@ -41,7 +41,7 @@ describe.each([
   let opened: Opened;
   let transport: Transport;
   /** The outbox is the same over every client, so the sample tests it over one. */
-  const outboxTest = test.runIf(IS_WHOLE || open === openDefault);
+  const testsOutbox = IS_WHOLE || open === openDefault;
   beforeEach(async () => {
     server = await startNatsServer();
     opened = await open(server.url, "outage", { tree: "test", outboxMax: 5 });
@@ -81,7 +81,7 @@ describe.each([
     expect(got).toEqual(["test.a=1", "test.a=2", "test.a=3", "test.a=4"]);
   });
 
-  outboxTest("sends kept messages before the first one of a listener that learns of the end", async () => {
+  test.runIf(testsOutbox)("sends kept messages before the first one of a listener that learns of the end", async () => {
     const { got } = collect(transport, "test.a");
     transport.onConnection((connected) => connected && transport.publish("test.a", encode("announce")));
     await outage(() => transport.publish("test.a", encode("kept"), { ttlMs: 60_000 }));
@@ -89,7 +89,7 @@ describe.each([
     expect(got).toEqual(["test.a=kept", "test.a=announce"]);
   });
 
-  outboxTest("does not send what has expired", async () => {
+  test.runIf(testsOutbox)("does not send what has expired", async () => {
     const { got } = collect(transport, "test.a");
     await outage(async () => {
       transport.publish("test.a", encode("short"), { ttlMs: 30 });
@@ -101,7 +101,7 @@ describe.each([
     expect(got).toEqual(["test.a=long"]);
   });
 
-  outboxTest("keeps no more than the outbox may hold, the newest", async () => {
+  test.runIf(testsOutbox)("keeps no more than the outbox may hold, the newest", async () => {
     const { got } = collect(transport, "test.a");
     await outage(() => {
       for (let i = 0; i < 20; i++) transport.publish("test.a", encode(String(i)), { ttlMs: 60_000 });
@@ -110,7 +110,7 @@ describe.each([
     expect(got).toEqual([15, 16, 17, 18, 19].map((i) => `test.a=${i}`));
   });
 
-  outboxTest("sends a message as it was when it was published", async () => {
+  test.runIf(testsOutbox)("sends a message as it was when it was published", async () => {
     const { got } = collect(transport, "test.a");
     await outage(() => {
       const payload = encode("before");
@@ -155,7 +155,7 @@ describe.each([
     expect(got).toEqual(["test.a=1", "test.a=2"]);
   });
 
-  outboxTest("several in a row are survived", async () => {
+  test.runIf(testsOutbox)("several in a row are survived", async () => {
     const { got } = collect(transport, "test.a");
     for (const text of ["1", "2", "3"]) {
       await outage(() => transport.publish("test.a", encode(text), { ttlMs: 60_000 }));

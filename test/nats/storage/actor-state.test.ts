@@ -11,16 +11,19 @@ import { actor, COMMITTED, FENCED, idsOf } from "../../actors/state/samples.js";
 import { scratchFolder } from "../../log/raft/folders.js";
 import { type NatsServer, startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
+import { sample } from "../../support/sample.js";
 import { startTcpProxy } from "../../support/servers/tcp-proxy.js";
 import { ignoreStalls } from "../../support/stall-free-clock.js";
 import { connect, QUICK } from "./jet-stream-kit.js";
 
 ignoreStalls();
 
-describe.each([
+const RAFT_LOGS: readonly (readonly [string, readonly string[]])[] = [
   ["a folder", ["main"]],
   ["a Raft group", ["a", "b", "c"]],
-])("logActors on %s", (_, members) => {
+];
+
+describe.each(sample(RAFT_LOGS, 1))("logActors on %s", (_, members) => {
   let logs: readonly Log[];
   beforeAll(() => {
     const [folder, transport] = [scratchFolder(), memoryTransport()];

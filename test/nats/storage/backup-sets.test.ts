@@ -8,6 +8,7 @@ import { backupLog, type Log, memoryLog, restoreLog, restoreLogs } from "../../.
 import { restoreRaftFolder } from "../../../src/raft.js";
 import { actor, idsOf } from "../../actors/state/samples.js";
 import { scratchFolder } from "../../log/raft/folders.js";
+import { sample, sized } from "../../support/sample.js";
 
 const SHARDS = [0, 1, 2];
 const ALL = ["o-0", "o-1", "o-2"];
@@ -59,7 +60,7 @@ it.each(["with", "without"])("hides a set %s a member list until its restore is 
   const files = list === "with" ? listed : catalogsLast(unlisted.map((name) => path(`${name}.backup`)));
   const seen: string[] = [];
   // The second record is the catalog's mark. Before it, the restore has not begun.
-  for (let records = 2, isDone = false; !isDone; records++) {
+  for (let records = 2, isDone = false; !isDone; records += sized({ sample: 4, whole: 1 })) {
     const log = memoryLog();
     isDone = await restoreUntil(records, files, log);
     await using state = logActors(log);
@@ -79,7 +80,7 @@ it("rejects a set with any file missing or from another run, before it touches t
   const { files, save, path } = await setUp();
   const later = await save("later");
   const log = { ...memoryLog(), open: () => expect.unreachable("the log was opened") };
-  for (const [at, file] of files.entries()) {
+  for (const [at, file] of sample([...files.entries()], 2)) {
     const name = /([^/]+)\.backup$/.exec(file)?.[1] as string;
     for (const wrong of [files.toSpliced(at, 1), files.with(at, later[at] as string)]) {
       const error = { reason: "BACKUP_INCOMPLETE", message: expect.stringContaining(name) };

@@ -17,6 +17,7 @@ import { hosting, locks, stores } from "../../../src/services.js";
 import { HostDecisions } from "../../../src/coordination/host/host-decisions.js";
 import { scratchFolder } from "../../log/raft/folders.js";
 import { eventually } from "../../support/eventually.js";
+import { sample } from "../../support/sample.js";
 import { startNatsServer } from "../../support/servers/nats-server.js";
 
 const FROZEN = fileURLToPath(new URL("backup-format-1.backup", import.meta.url));
@@ -81,12 +82,14 @@ async function backupOf(rows: number, value: unknown = "v"): Promise<string> {
   return file;
 }
 
-it.each([
+const MOVES = [
   ["memory", "jetstream"],
   ["jetstream", "cluster"],
   ["cluster", "folder"],
   ["folder", "memory"],
-] as const)("restores a backup taken under load on %s into %s", async (from, to) => {
+] as const;
+
+it.each(sample(MOVES, 2))("restores a backup taken under load on %s into %s", async (from, to) => {
   const [source, target, file] = [await ENGINES[from](), await ENGINES[to](), scratch()];
   const acknowledged: number[] = [];
   const { position, before, number } = await lead(source, async (term) => {
@@ -135,7 +138,7 @@ describe("a backup file", () => {
     const file = await backupOf(2);
     const good = readFileSync(file);
     const log = { ...memoryLog(), open: () => expect.unreachable("the log was opened") };
-    for (let at = 0; at < good.length; at++) {
+    for (const at of sample([...good.keys()], 50)) {
       for (const bad of [good.subarray(0, at), good.map((byte, place) => (place === at ? byte ^ 1 : byte))]) {
         writeFileSync(file, bad);
         await expect(restoreLog(file, { log })).rejects.toMatchObject({ reason: "BACKUP_DAMAGED" });
