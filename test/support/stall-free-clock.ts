@@ -70,7 +70,7 @@ export class StallFreeClock implements Clock, AsyncDisposable {
   }
 }
 
-/** Makes a `StallFreeClock` the default clock of everything in this test file. */
+/** Makes a `StallFreeClock` the default clock of this process. A file in real time then belongs in `IN_OWN_PROCESS`. */
 export function ignoreStalls(): void {
   beforeAll(() => {
     const clock = new StallFreeClock();

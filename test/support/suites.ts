@@ -108,8 +108,12 @@ export const IN_OWN_PROCESS = files([
   "test/nodes/server-handover.test.ts",
   "test/operations/telemetry/traces.test.ts",
   "test/postgres/{connections/connections,untraced}.test.ts",
+  "test/processes/{orphans,program-deadlines,separate-children}.test.ts",
   "test/tree/protocol/without-native-part.test.ts",
   "test/web/gateway/{backoff,frameworks,options}.test.ts",
+  // These call `ignoreStalls`.
+  "test/nats/{path-calls,permissions/permissions,storage/actor-state,storage/jet-stream-log,tasks,workstreams}.test.ts",
+  "test/web/gateway/{access,servers}.test.ts",
   ...RELEASE,
 ]);
 
