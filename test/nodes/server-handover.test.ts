@@ -1,5 +1,4 @@
 /** The `server` of `stopOnSignals`, when its node is shut down without a signal. */
-/* oxlint-disable no-shadow -- concurrent tests take `expect` from their context */
 import { once } from "node:events";
 import { createServer, get, type IncomingMessage, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,5 +1,4 @@
 /** A child's descendants end with it, and with its supervisor's process. */
-/* oxlint-disable no-shadow -- concurrent tests take `expect` from their context */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, onTestFinished, test, type TestContext } from "vitest";

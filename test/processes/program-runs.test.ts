@@ -1,4 +1,3 @@
-/* oxlint-disable no-shadow -- concurrent tests take `expect` from their context */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createReadStream } from "node:fs";

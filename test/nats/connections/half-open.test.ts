@@ -1,5 +1,4 @@
 /** A connection that is silent without being closed (a dead host, a lost route, a stopped server), or breaks too early. */
-/* oxlint-disable no-shadow -- concurrent tests take `expect` from their context */
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { connectNats } from "../../../src/nats.js";
 import { realClock } from "../../../src/base/time/real-clock.js";

@@ -1,5 +1,4 @@
 /** Wrong credentials and certificates end a first connection with their own name, and a running node names them and recovers. */
-/* oxlint-disable no-shadow -- concurrent tests take `expect` from their context */
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { type AddressInfo, createConnection, createServer } from "node:net";
