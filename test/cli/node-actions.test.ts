@@ -11,7 +11,7 @@ import { eventually } from "../support/eventually.js";
 import { type NatsServer, startNatsServer } from "../support/servers/nats-server.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { runCli, shopCli, startCli } from "./run-cli.js";
+import { reusingCli, shopCli, startCli } from "./run-cli.js";
 
 let server: NatsServer;
 let transport: Transport;
@@ -56,7 +56,8 @@ afterAll(async () => {
   await server.stop();
 });
 
-const cli = shopCli(() => server.url);
+const runCli = reusingCli();
+const cli = shopCli(() => server.url, runCli);
 const env = () => ({ NATS_URL: server.url, FRACTAL_TREE_NAME: "shop" });
 
 test("drain exits with 0 only after the last accepted call, and can be repeated", async () => {

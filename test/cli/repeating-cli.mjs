@@ -24,7 +24,8 @@ process.on("message", async ({ args, env }) => {
 
   // The run is over when a process of its own would end, so a command that leaves a connection open still hangs.
   process.channel.unref();
-  await import(`${MAIN.href}?run=${++runs}`);
+  runs += 1;
+  await import(`${MAIN.href}?run=${runs}`);
   await once(process, "beforeExit");
   process.channel.ref();
 

@@ -63,11 +63,11 @@ export function reusingCli(): typeof runCli {
     started.push(child);
     return child;
   };
-  return async (args, { code = 0, env = {} } = {}) => {
+  return async (args, options) => {
     const child = idle.pop() ?? start();
-    const run = await runIn(child, args, { ...process.env, ...env });
+    const run = await runIn(child, args, { ...process.env, ...options?.env });
     idle.push(child);
-    return withCode(run, code);
+    return withCode(run, options?.code ?? 0);
   };
 }
 

@@ -12,6 +12,7 @@ import { PostgresCheckpoints } from "../../src/tasks/backlog/postgres-checkpoint
 import { BACKLOG_LEDGER } from "../../src/tasks/backlog/postgres-schema.js";
 import { dataFolder } from "../compat/stored/stored-formats.js";
 import { eventually } from "../support/eventually.js";
+import { IS_WHOLE, sized } from "../support/sample.js";
 import { startNatsServer } from "../support/servers/nats-server.js";
 import { queryOnce } from "../support/servers/postgres-replica.js";
 import { findPostgres, startPostgres } from "../support/servers/postgres.js";
@@ -28,6 +29,9 @@ const STORAGES = {
   postgres: { storage: connectionString, schema: "plain" },
   both: { storage: connectionString, schema: "with_nats", nats: nats.url },
 };
+
+/** More than one message of NATS holds. */
+const LARGE_BYTES = sized({ sample: 1_200_000, whole: 4_000_000 });
 
 function start(name: string, options: Partial<AppOptions> = { schema: name }): Promise<App> {
   return startApp({ name, storage: connectionString, logger: "silent", ...options });
@@ -59,7 +63,8 @@ it("a burst of checkpoints does not hold up another task's", async () => {
   expect((await app.tasks.explain("busy")).checkpoints).toHaveLength(1_001);
 });
 
-describe.for(Object.entries(STORAGES))("on %s", ([name, options]) => {
+// With NATS beside it, PostgreSQL stores the checkpoints in the same way.
+describe.for(Object.entries(STORAGES).filter(([name]) => IS_WHOLE || name !== "both"))("on %s", ([name, options]) => {
   async function countStored(app: App): Promise<number> {
     if ("schema" in options)
       return (await queryOnce(postgres, `select from ${options.schema}.task_checkpoints`)).length;
@@ -73,7 +78,7 @@ describe.for(Object.entries(STORAGES))("on %s", ([name, options]) => {
     const nothing = vi.fn<() => void>();
     const job = async ({ checkpoint }: TaskContext): Promise<void> => {
       const small = await checkpoint(names[0], () => ({ at: new Date(), count: 1n, bytes: randomBytes(4) }));
-      const large = await checkpoint(names[1], () => randomBytes(4_000_000));
+      const large = await checkpoint(names[1], () => randomBytes(LARGE_BYTES));
       const hash = createHash("sha1").update(large).digest("hex");
       seen.push([small, large.constructor, hash, await checkpoint(names[2], nothing)]);
       if (seen.length === 1) throw snooze(86_400_000);

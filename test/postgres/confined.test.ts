@@ -17,6 +17,7 @@ import { barriers, elections, replicas, schedules, stores, tasks, workstreams } 
 import { workflows } from "../../src/workflows.js";
 import { examined } from "../cli/doctor-kit.js";
 import { runCli } from "../cli/run-cli.js";
+import { sample } from "../support/sample.js";
 import { startNatsServer } from "../support/servers/nats-server.js";
 import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 
@@ -152,7 +153,7 @@ describe("after a restore", () => {
     return (await fillQuota(await startShop(name))).length;
   }
 
-  test.for([{ namesLog: true }, { namesLog: false }])(
+  test.for(sample([{ namesLog: false }, { namesLog: true }], 1))(
     "tasks in the backlog count until they end: %o",
     async ({ namesLog }) => {
       const options = newApplication();

@@ -7,6 +7,7 @@ import { serverLimitOf } from "../../../src/base/postgres/server-limit.js";
 import { startShop, useShop, welcome } from "../../app/shop.js";
 import { eventually } from "../../support/eventually.js";
 import { PATIENCE_MS } from "../../support/patience.js";
+import { sample } from "../../support/sample.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/servers/postgres.js";
 
 let server: Postgres;
@@ -33,7 +34,7 @@ function poolOf(connectionString: string): Pool {
   return pool;
 }
 
-it.for(["a URL", "a pool"])("a burst takes turns on the connections of a replica with %s", async (kind) => {
+it.for(sample(["a URL", "a pool"], 1))("a burst takes turns on the connections of a replica with %s", async (kind) => {
   const url = await limitedTo(5);
   await using app = await startShop({ storage: kind === "a URL" ? url : poolOf(url) });
   // Writes share statements, whereas each of these reads takes a connection.
@@ -43,16 +44,19 @@ it.for(["a URL", "a pool"])("a burst takes turns on the connections of a replica
   expect(runs.map(({ output }) => output)).toEqual(runs.map(() => ({ text: "hello Ada" })));
 });
 
-it.for(["a URL", "a pool"])("a later start with %s needs no more connections than the first", async (kind) => {
-  const url = await limitedTo(4);
-  for (const visit of [1, 2]) {
-    const pool = new Pool({ connectionString: url, idleTimeoutMillis: 0 });
-    await using _ = { [Symbol.asyncDispose]: () => pool.end() };
-    await using app = await startShop({ storage: kind === "a URL" ? url : pool });
-    await useShop(app, visit);
-    expect(app.isRoot).toBe(true);
-  }
-});
+it.for(sample(["a pool", "a URL"], 1))(
+  "a later start with %s needs no more connections than the first",
+  async (kind) => {
+    const url = await limitedTo(4);
+    for (const visit of [1, 2]) {
+      const pool = new Pool({ connectionString: url, idleTimeoutMillis: 0 });
+      await using _ = { [Symbol.asyncDispose]: () => pool.end() };
+      await using app = await startShop({ storage: kind === "a URL" ? url : pool });
+      await useShop(app, visit);
+      expect(app.isRoot).toBe(true);
+    }
+  },
+);
 
 it("a heartbeat gets the next free connection before work that has waited longer", async () => {
   const pool = poolOf(await limitedTo(1));

@@ -1,6 +1,6 @@
 /** The start of a run while the database is down. */
 import { Client } from "pg";
-import { expect, it } from "vitest";
+import { it } from "vitest";
 import { startApp } from "../../../src/app.js";
 import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 
@@ -14,7 +14,7 @@ async function startShop(storage: string) {
   return app;
 }
 
-it("stores no run whose definition is read only after an outage has outlasted its timeoutMs", async () => {
+it("stores no run whose definition is read only after an outage has outlasted its timeoutMs", async ({ expect }) => {
   await using postgres = await startPostgres(await findPostgres());
   await using app = await startShop(postgres.connectionString);
   const { workflows } = app;

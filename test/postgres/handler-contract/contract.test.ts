@@ -17,6 +17,7 @@ import { openTelemetryTraces } from "../../../src/opentelemetry.js";
 import { testApp } from "../../../src/testing/index.js";
 import { recorder } from "../../app/shop.js";
 import { PATIENTLY } from "../../support/patience.js";
+import { IS_WHOLE, sample } from "../../support/sample.js";
 import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { asEveryKind, type Context, type Kind, KINDS, type Policy } from "./kinds.js";
 
@@ -55,6 +56,8 @@ function failWith(fields: object): Promise<never> {
 describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
   const newStorage = () =>
     where === "memory" ? { storage: "memory" } : { storage: postgres.connectionString, schema: `row${++schemas}` };
+  /** For a row that depends little on the storage. The sample runs it only in memory. */
+  const describeRule = IS_WHOLE || where === "memory" ? describe : describe.skip;
 
   function row(behaviour: Behaviour, policy?: Policy) {
     const work = recorded(behaviour, policy);
@@ -97,7 +100,7 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
     });
   });
 
-  describe.each([
+  describeRule.each([
     ["too large", "x".repeat(9_000_000)],
     ["no data", { pending: new WeakMap() }],
   ])("returns what is %s", (_, value) => {
@@ -108,7 +111,7 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
     });
   });
 
-  describe("has a bug", () => {
+  describeRule("has a bug", () => {
     const { ended, warnings, exceptions } = row(function formatAddress(_call, _context, kind) {
       throw Object.assign(new TypeError(`no street in ${kind}`), { code: "NO_STREET", isFinal: true });
     });
@@ -131,7 +134,7 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
     });
   });
 
-  describe("throws with isFinal", () => {
+  describeRule("throws with isFinal", () => {
     const { ended, attempts } = row(() => failWith({ isFinal: true }), QUICK_RETRY);
     it.each(KINDS)("is not retried: %s", async (kind) => {
       expect(await ended(kind)).toEqual({ error: expect.stringContaining("declined") });
@@ -139,7 +142,7 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
     });
   });
 
-  describe.each([0, 300])("throws with retryAfterMs %i", (retryAfterMs) => {
+  describeRule.each([0, 300])("throws with retryAfterMs %i", (retryAfterMs) => {
     const retry = { maxAttempts: 2, initialDelayMs: HOUR_MS };
     const { ended, attempts, gapMs } = row((call) => (call === 1 ? failWith({ retryAfterMs }) : "paid"), { retry });
     it.each(KINDS)("is retried after that time: %s", async (kind) => {
@@ -162,7 +165,7 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
     });
   });
 
-  describe("snoozes under a retry policy that the user has given", () => {
+  describeRule("snoozes under a retry policy that the user has given", () => {
     const { ended, attempts } = row(snoozing, QUICK_RETRY);
     // Programs for 0.5.0 rely on both: only in the task queue did a snooze use no attempt.
     const inQueue: Kind[] = ["task", "needs"];
@@ -175,7 +178,7 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
     });
   });
 
-  describe("outlives its timeout", () => {
+  describeRule("outlives its timeout", () => {
     const running = new Set<Kind>();
     const late: Behaviour = async (call, { signal }, kind) => {
       if (call > 1) return running.has(kind) ? "overlapped" : "again";
@@ -191,7 +194,7 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
     });
   });
 
-  describe("quotes a secret in its error", () => {
+  describeRule("quotes a secret in its error", () => {
     const message = "postgres://shop:hunter2@db/shop rejects Bearer abc123def456ghi789";
     const { ended, warnings, exceptions } = row(() => failWith({ message, isFinal: true }));
     it.each(KINDS)("has it hidden in the log and in spans: %s", async (kind) => {
@@ -241,7 +244,7 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
   });
 });
 
-describe.each(KINDS)("under testApp, with a handler of the kind %s", (kind) => {
+describe.each(sample(KINDS, 3))("under testApp, with a handler of the kind %s", (kind) => {
   async function started(behaviour: (app: App, ...call: Parameters<Behaviour>) => unknown, policy?: Policy) {
     const work = recorded(
       (...call) => behaviour(app, ...call),

@@ -1,6 +1,6 @@
 /** Logins that fail or get no answer. */
 import { Socket } from "node:net";
-import { expect, it, type TestContext } from "vitest";
+import { it, type TestContext } from "vitest";
 import { createMachine } from "xstate";
 import { type App, liveKind, startApp } from "../../../src/app.js";
 import { Checkout } from "../../../src/base/postgres/checkout.js";
@@ -27,7 +27,9 @@ async function start(storage: string | SqlPool, test: TestContext): Promise<{ ap
   return { app, rejections };
 }
 
-it("closes the sockets of a failing password function, and lets all callers share one later login", async () => {
+it("closes the sockets of a failing password function, and lets all callers share one later login", async ({
+  expect,
+}) => {
   const sockets: Socket[] = [];
   let isFailing = true;
   const pool = (await managedServer()).poolOf({
@@ -49,7 +51,7 @@ it("closes the sockets of a failing password function, and lets all callers shar
   expect(await connectAll()).toEqual(Array(3).fill("connected"));
 });
 
-it("makes room in a pool that is full of silent logins, but spares the oldest and the user's", async () => {
+it("makes room in a pool that is full of silent logins, but spares the oldest and the user's", async ({ expect }) => {
   const { poolOf, proxy } = await managedServer();
   const pool = poolOf({ max: 3 });
   proxy.pause();

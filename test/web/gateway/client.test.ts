@@ -7,6 +7,7 @@ import { connectActors } from "../../../src/browser.js";
 import { ActorFeed } from "../../../src/web/gateway/actor-feed.js";
 import { eventually } from "../../support/eventually.js";
 import { PATIENCE_MS } from "../../support/patience.js";
+import { sample } from "../../support/sample.js";
 import { chat, chatGateway, connect, framesOf, listen, post, say, startChats, tokensOf } from "./stage.js";
 
 let app: App;
@@ -46,7 +47,9 @@ describe("events", () => {
     ]);
   });
 
-  it.each([401, 429, 500, 504])("repeats an event after a proxy's %i with an error code of its own", async (status) => {
+  const PROXY_STATUSES = sample([401, 429, 500, 504], 2);
+
+  it.each(PROXY_STATUSES)("repeats an event after a proxy's %i with an error code of its own", async (status) => {
     const gateway = chatGateway(app);
     let sends = 0;
     const fetch = async (url: string, init: RequestInit): Promise<Response> => {
