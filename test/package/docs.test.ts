@@ -11,6 +11,7 @@ import { typeErrorsIn } from "../../docs/site/type-check.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
+const GUIDES = new Guides(ROOT);
 const PACKED_MANUAL = packedFiles(ROOT).filter((file) => /^docs\/.*\.md$/.test(file));
 
 test("every TypeScript block compiles", () => {
@@ -28,11 +29,11 @@ test("a type error is reported with its page and line, also in a list and across
 });
 
 test("every link leads to a file and a heading that exist", () => {
-  expect(new Guides(ROOT).brokenLinks).toEqual([]);
+  expect(GUIDES.brokenLinks).toEqual([]);
 });
 
 test("no packed page links to a file that the package leaves out", () => {
-  expect(new Guides(ROOT).unpackedLinks).toEqual([]);
+  expect(GUIDES.unpackedLinks).toEqual([]);
 });
 
 test("a link out of the package is reported, and a page that is named in a code span is linked on the site", () => {
@@ -60,7 +61,7 @@ test("messages and docstrings name only packed pages", () => {
 });
 
 test("the site's navigation has every packed page, in the index's groups", () => {
-  const { pages } = new Guides(ROOT);
+  const { pages } = GUIDES;
   const groupOf = (page: string): string | null => pages.get(page)?.group ?? null;
   expect(PACKED_MANUAL.filter((page) => groupOf(page) === null)).toEqual([]);
   expect(groupOf("docs/guides/supervision.md")).toBe("The path");

@@ -19,23 +19,23 @@ try {
 
 /** Runs the program in a project whose XState has `from` replaced everywhere. */
 async function runWithRenamed(from: RegExp, to: string): Promise<string> {
-  await using project = await temporaryFolder();
-  const modules = join(project.folder, "node_modules");
+  await using outer = await temporaryFolder();
+  // The project finds every other package in the folder above it.
+  await symlink(join(ROOT, "node_modules"), join(outer.folder, "node_modules"), "junction");
+  const project = join(outer.folder, "project");
+  const modules = join(project, "node_modules");
   await mkdir(join(modules, "fractal-tree"), { recursive: true });
   await cp(join(ROOT, "package.json"), join(modules, "fractal-tree/package.json"));
   await symlink(join(ROOT, "dist"), join(modules, "fractal-tree/dist"), "junction");
-  for (const name of await readdir(join(ROOT, "node_modules"))) {
-    if (name !== "xstate") await symlink(join(ROOT, "node_modules", name), join(modules, name), "junction");
-  }
   const filter = (path: string): boolean => !/declarations|\.map$|\.esm\.js$|development|\.umd\./.test(path);
   await cp(join(ROOT, "node_modules/xstate"), join(modules, "xstate"), { recursive: true, filter });
   for (const name of await readdir(join(modules, "xstate/dist"))) {
     const file = join(modules, "xstate/dist", name);
     await writeFile(file, (await readFile(file, "utf8")).replaceAll(from, to));
   }
-  await writeFile(join(project.folder, "main.mjs"), PROGRAM);
+  await writeFile(join(project, "main.mjs"), PROGRAM);
   const args = ["--preserve-symlinks", "main.mjs"];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: project.folder });
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: project });
   return stdout;
 }
 

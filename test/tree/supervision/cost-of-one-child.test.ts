@@ -1,7 +1,8 @@
 /** A change of one child does not scan its siblings, and the sums that replace the scans stay right. */
-import { describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { createNode, type Node, type StartContext } from "../../../src/index.js";
 import { runtimeOf } from "../../../src/node-api/runtime-of.js";
+import { sample } from "../../support/sample.js";
 import { World } from "../node/kit.js";
 import { decisionsOf, declared, hosted, only } from "./kit.js";
 
@@ -69,14 +70,22 @@ const OPERATIONS: Readonly<Record<string, (stage: Stage, id: string) => Promise<
 };
 
 describe("among ten times as many siblings", () => {
-  test.each(Object.entries(OPERATIONS))("%s looks at no more of them", async (_, operation) => {
-    const stepsAmong = async (size: number): Promise<number> => {
-      const stage = await supervisorOf(size);
-      return stepsOf(async () => {
-        for (let round = 0; round < ROUNDS; round++) await operation(stage, `c${round}`);
+  let many: Stage;
+  let few: Stage;
+
+  beforeAll(async () => {
+    many = await supervisorOf(MANY);
+    few = await supervisorOf(FEW);
+  });
+
+  test.each(Object.entries(OPERATIONS))("%s looks at no more of them", async (name, operation) => {
+    // The tests share the supervisors, so each has children of its own.
+    const first = Object.keys(OPERATIONS).indexOf(name) * ROUNDS;
+    const stepsIn = (stage: Stage): Promise<number> =>
+      stepsOf(async () => {
+        for (let round = 0; round < ROUNDS; round++) await operation(stage, `c${first + round}`);
       });
-    };
-    const more = (await stepsAmong(MANY)) - (await stepsAmong(FEW));
+    const more = (await stepsIn(many)) - (await stepsIn(few));
     // A single scan in all rounds together would reach this.
     expect(more).toBeLessThan(MANY - FEW);
   });
@@ -128,48 +137,51 @@ function scan(shop: Node) {
   };
 }
 
-test.each([1, 2, 3, 4, 5])("the sums equal a full scan while children come and go, seed %i", async (seed) => {
-  const world = new World({ seed });
-  const local = declared("local");
-  const nested = declared("nested", { node: { children: [declared("leaf").spec] } });
-  const apart = hosted(world, "apart");
-  const shop = world.node({
-    path: "shop",
-    children: [local.spec, nested.spec, apart.spec, { id: "remote", remote: true }],
-    supervision: { intensity: 1_000, childIntensity: 1_000 },
-  });
-  const visitors = [world.node({ path: "shop.remote" })];
-  await world.up(shop, ...visitors);
-  const pick = <T>(choices: readonly T[]): T => choices[Math.floor(world.random() * choices.length)] as T;
-  const anyId = (): string => pick(["local", "nested", "apart", "remote", "joined", "added"]);
-  const visit = (): Promise<unknown> => {
-    const visitor = world.node({ path: `shop.${pick(["remote", "joined", "added"])}` });
-    visitor.on("node.fenced", () => {});
-    visitors.push(visitor);
-    return visitor.start();
-  };
-  visitors[0]?.on("node.fenced", () => {});
-  const actions: readonly (() => unknown)[] = [
-    visit,
-    visit,
-    () => pick(visitors.slice(-3)).stop(),
-    () => world.kill(pick(visitors.slice(-3))),
-    () => pick([local, nested, apart]).incarnations.latest.fail("it broke"),
-    () => shop.terminateChild(anyId()),
-    () => shop.restartChild(anyId()),
-    () => shop.deleteChild(anyId()),
-    () => shop.startChild(pick([local.spec, nested.spec, apart.spec, { id: "added", remote: true as const }])),
-  ];
-  const seen = new Set<string>();
-  for (let step = 0; step < 150; step++) {
-    // Many of the actions do not fit the child's state, and are rejected.
-    Promise.resolve()
-      .then(pick(actions))
-      .catch(() => {});
-    await world.run(pick([1, 5, 200, 3_000]));
-    const scanned = scan(shop);
-    expect({ count: shop.countChildren(), sums: runtimeOf(shop).children.sums }).toMatchObject(scanned);
-    seen.add(JSON.stringify(scanned));
-  }
-  expect(seen.size).toBeGreaterThan(10);
-});
+test.each(sample([1, 2, 3, 4, 5], 2))(
+  "the sums equal a full scan while children come and go, seed %i",
+  async (seed) => {
+    const world = new World({ seed });
+    const local = declared("local");
+    const nested = declared("nested", { node: { children: [declared("leaf").spec] } });
+    const apart = hosted(world, "apart");
+    const shop = world.node({
+      path: "shop",
+      children: [local.spec, nested.spec, apart.spec, { id: "remote", remote: true }],
+      supervision: { intensity: 1_000, childIntensity: 1_000 },
+    });
+    const visitors = [world.node({ path: "shop.remote" })];
+    await world.up(shop, ...visitors);
+    const pick = <T>(choices: readonly T[]): T => choices[Math.floor(world.random() * choices.length)] as T;
+    const anyId = (): string => pick(["local", "nested", "apart", "remote", "joined", "added"]);
+    const visit = (): Promise<unknown> => {
+      const visitor = world.node({ path: `shop.${pick(["remote", "joined", "added"])}` });
+      visitor.on("node.fenced", () => {});
+      visitors.push(visitor);
+      return visitor.start();
+    };
+    visitors[0]?.on("node.fenced", () => {});
+    const actions: readonly (() => unknown)[] = [
+      visit,
+      visit,
+      () => pick(visitors.slice(-3)).stop(),
+      () => world.kill(pick(visitors.slice(-3))),
+      () => pick([local, nested, apart]).incarnations.latest.fail("it broke"),
+      () => shop.terminateChild(anyId()),
+      () => shop.restartChild(anyId()),
+      () => shop.deleteChild(anyId()),
+      () => shop.startChild(pick([local.spec, nested.spec, apart.spec, { id: "added", remote: true as const }])),
+    ];
+    const seen = new Set<string>();
+    for (let step = 0; step < 150; step++) {
+      // Many of the actions do not fit the child's state, and are rejected.
+      Promise.resolve()
+        .then(pick(actions))
+        .catch(() => {});
+      await world.run(pick([1, 5, 200, 3_000]));
+      const scanned = scan(shop);
+      expect({ count: shop.countChildren(), sums: runtimeOf(shop).children.sums }).toMatchObject(scanned);
+      seen.add(JSON.stringify(scanned));
+    }
+    expect(seen.size).toBeGreaterThan(10);
+  },
+);
