@@ -1,10 +1,11 @@
 /** Real nodes against a model of the nine rules of listed children. `FUZZ_RUNS` sets the number of histories. */
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
+import { sized } from "../support/sample.js";
 import { check } from "./listed-model/check.js";
 import { DEFAULT_RUNS, RUNS_PER_LONG, longHistories, shortHistories } from "./listed-model/histories.js";
 
-const RUNS = Number(process.env["FUZZ_RUNS"] ?? DEFAULT_RUNS);
+const RUNS = Number(process.env["FUZZ_RUNS"] ?? sized({ sample: RUNS_PER_LONG, whole: DEFAULT_RUNS }));
 
 it.each([
   { lists: "short lists", histories: shortHistories, numRuns: RUNS },

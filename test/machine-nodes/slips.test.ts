@@ -9,6 +9,7 @@ import { liveActors } from "../../src/actors/live/live.js";
 import { liveKind } from "../../src/app.js";
 import { machineAt } from "../../src/index.js";
 import { tree } from "../actors/sending/kit.js";
+import { IS_WHOLE } from "../support/sample.js";
 import { parentOf, type Slip, SLIPS } from "./slips/table.js";
 
 type Tree = Awaited<ReturnType<typeof tree>> & { readonly tools: object };
@@ -125,8 +126,20 @@ const rows = SLIPS.flatMap((slip) => {
     : [row];
 });
 
-describe.each(["supervised", "live", "durable"] as const)("in a %s machine", (kind) => {
-  it.each(rows)("%s", async (_, slip, tools) => {
+const KIND_NAMES = ["supervised", "live", "durable"] as const;
+
+/**
+ * The sample gives each row to one kind, and also to durable actors if they differ. The turn shifts after each round,
+ * so that rows which repeat for each thrown value meet every kind.
+ */
+function rowsOf(kind: (typeof KIND_NAMES)[number]): typeof rows {
+  const { length } = KIND_NAMES;
+  const hasTurn = (place: number): boolean => KIND_NAMES[(place + Math.floor(place / length)) % length] === kind;
+  return rows.filter(([, slip], place) => IS_WHOLE || hasTurn(place) || (kind === "durable" && "durable" in slip));
+}
+
+describe.each(KIND_NAMES)("in a %s machine", (kind) => {
+  it.each(rowsOf(kind))("%s", async (_, slip, tools) => {
     const expected =
       (kind === "durable" ? slip.durable : undefined) ?? slip.insteadOfExit ?? (await inPlainXState(slip));
     const [made, kit, onUpload] = [await tree({ host: tools }), kitOf(), vi.fn()];

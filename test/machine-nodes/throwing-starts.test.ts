@@ -8,6 +8,7 @@ import { actorKind, liveKind } from "../../src/app.js";
 import { createNode, machineAt } from "../../src/index.js";
 import { testActor, testApp, testNode } from "../../src/testing/index.js";
 import { quiet } from "../actors/live/kit.js";
+import { sample } from "../support/sample.js";
 import { stage } from "./stage.js";
 
 const MESSAGE = "the price list is missing";
@@ -40,6 +41,9 @@ const CASES = Object.entries(FAULTS).flatMap(([fault, config]) =>
 
 /** A durable actor runs its actions after the commit, where an error fails nothing. */
 const DURABLE_CASES = CASES.filter(({ fault }) => fault !== "action");
+
+/** So many evenly spread cases have each fault and each place. */
+const SAMPLE_SIZE = 7;
 
 const withMessage = { message: expect.stringContaining(MESSAGE) };
 
@@ -77,7 +81,7 @@ describe("a supervised machine", () => {
 });
 
 describe("under testApp", () => {
-  it.for(CASES)("a live actor fails if the $fault of $place throws", async ({ machine }) => {
+  it.for(sample(CASES, SAMPLE_SIZE))("a live actor fails if the $fault of $place throws", async ({ machine }) => {
     const error = vi.fn();
     await using app = await testApp({ name: "shop", logger: { ...quiet, error } });
     const till = await app.live.of(liveKind("till", machine)).start("a");
@@ -92,19 +96,28 @@ describe("under testApp", () => {
     expect(await tills.list()).toMatchObject([{ id: "a", value: expect.anything() }]);
   });
 
-  it.for(DURABLE_CASES)("a durable actor is not created if the $fault of $place throws", async ({ machine }) => {
-    const till = actorKind("till", machine);
-    await using app = await testApp({ name: "shop", logger: quiet, actors: [till] });
-    await expect(app.actors.of(till).create("a")).rejects.toMatchObject({ code: "ACTOR_STEP_FAILED", ...withMessage });
-  });
+  it.for(sample(DURABLE_CASES, SAMPLE_SIZE))(
+    "a durable actor is not created if the $fault of $place throws",
+    async ({ machine }) => {
+      const till = actorKind("till", machine);
+      await using app = await testApp({ name: "shop", logger: quiet, actors: [till] });
+      await expect(app.actors.of(till).create("a")).rejects.toMatchObject({
+        code: "ACTOR_STEP_FAILED",
+        ...withMessage,
+      });
+    },
+  );
 });
 
-it.for(CASES)("testNode reports that the $fault of $place throws", async ({ machine }) => {
+it.for(sample(CASES, SAMPLE_SIZE))("testNode reports that the $fault of $place throws", async ({ machine }) => {
   const tested = testNode((here) => createNode({ path: "shop", machine, ...here }));
   await expect(tested).rejects.toMatchObject({ code: "NODE_TEST_FAILED", ...withMessage });
 });
 
-it.for(DURABLE_CASES)("testActor reports that the $fault of $place throws", async ({ machine }) => {
-  const tested = testActor(actorKind("till", machine), { events: [] });
-  await expect(tested).rejects.toMatchObject({ code: "ACTOR_TEST_FAILED", ...withMessage });
-});
+it.for(sample(DURABLE_CASES, SAMPLE_SIZE))(
+  "testActor reports that the $fault of $place throws",
+  async ({ machine }) => {
+    const tested = testActor(actorKind("till", machine), { events: [] });
+    await expect(tested).rejects.toMatchObject({ code: "ACTOR_TEST_FAILED", ...withMessage });
+  },
+);

@@ -13,6 +13,7 @@ import {
   coordinationMachine,
   degradedReasons,
 } from "../../machines/node/coordination.js";
+import { sample } from "../support/sample.js";
 import {
   BOTH_FAILED,
   BOTH_READY,
@@ -143,7 +144,7 @@ describe("paths derived from the coordination machine", () => {
       events: EVENTS,
       serializeState: ({ value, context }) => `${value} ${JSON.stringify(context.counts)} ${context.uplinkOpen}`,
     });
-    const { snapshots } = cover("simple", paths);
+    const { snapshots } = cover("simple", sample(paths, 200));
     for (const { value, context } of snapshots) expect(KEPT[value](context)).toBe(true);
   });
 });

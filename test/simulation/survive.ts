@@ -1,13 +1,14 @@
 /**
- * Whole trees through a hundred seeded disasters, in two test files so that two cores share them.
+ * Whole trees through seeded disasters, in two test files so that two cores share them.
  *
  * `npm run simulate -- --seeds 20000` runs more; `npm run simulate -- --seed 17` replays one and tells what happened.
  */
 import { expect, it } from "vitest";
 import { simulate, type SimulationResult } from "fractal-tree/testing";
+import { sized } from "../support/sample.js";
 import { explain } from "./explain.js";
 
-const SEEDS = Number(process.env["SEEDS"] ?? 100);
+const SEEDS = Number(process.env["SEEDS"] ?? sized({ sample: 16, whole: 100 }));
 const PARTS = 2;
 
 /** Defines the test of one part: every other seed. */

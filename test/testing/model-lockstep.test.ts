@@ -18,10 +18,13 @@ import { resolveSettings } from "../../src/testing/machine-nodes/options.js";
 import { DEVIATIONS_MAX, PASS, RESTART } from "../../src/testing/machine-nodes/races/race-steps.js";
 import { WAIT } from "../../src/testing/machine-nodes/runs/run-step.js";
 import { seededRandom } from "../../src/testing/world/prng.js";
+import { sized } from "../support/sample.js";
 import { DIFFERING, IMITATED, REPEATED_SYSTEM_ID, treeWith } from "./actor-members.js";
 import { randomTree } from "./random-trees.js";
 
-const SEEDS = Array.from({ length: Number(process.env["MODEL_SEEDS"] ?? 40) }, (_, index) => index + 1);
+const TREES = 40;
+const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, index) => index + 1);
+const SEEDS = seedsUpTo(Number(process.env["MODEL_SEEDS"] ?? sized({ sample: 8, whole: TREES })));
 const STEPS = 25;
 /** Random machines may double their events in each step. */
 const BATCH_MAX = 8;
@@ -144,14 +147,14 @@ async function walkTogether(seed: number, { create, options }: Tested = randomTr
   return stepCount;
 }
 
-async function walkAll(): Promise<number> {
+async function walkAll(seeds: readonly number[]): Promise<number> {
   let stepCount = 0;
-  for (const seed of SEEDS) stepCount += await walkTogether(seed);
+  for (const seed of seeds) stepCount += await walkTogether(seed);
   return stepCount;
 }
 
 it("has the views, waiting events and possible steps of real nodes", async () => {
-  expect(await walkAll()).toBeGreaterThan(8 * SEEDS.length);
+  expect(await walkAll(SEEDS)).toBeGreaterThan(8 * SEEDS.length);
 });
 
 it("has the questions, replies and timeouts of real nodes", async () => {
@@ -217,6 +220,6 @@ it.for([
   { mistake: "lets an actor's host lose nothing", plant: () => vi.spyOn(ModelTree.prototype, "crashHost") },
 ])("fails a model that $mistake", async ({ plant }) => {
   using mistake = plant().mockReturnValue();
-  await expect(walkAll()).rejects.toThrow("to deeply equal");
+  await expect(walkAll(seedsUpTo(TREES))).rejects.toThrow("to deeply equal");
   expect(mistake).toHaveBeenCalled();
 });

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { createNode, type Node } from "../../src/index.js";
 import { type Here, nodePaths } from "../../src/testing/index.js";
+import { samplePaths } from "./sampled-paths.js";
 
 type Options = Partial<Parameters<typeof createNode>[0]>;
 
@@ -38,7 +39,8 @@ test.for<[string, Options]>([
 ])("a node that adds children passes with %s", async ([, options]) => {
   const started = new Set<string>();
   let startedMax = 0;
-  for (const path of nodePaths(venue(options, started), { children: options.children ?? [], standIns })) {
+  const paths = nodePaths(venue(options, started), { children: options.children ?? [], standIns });
+  for (const path of samplePaths(paths)) {
     await path.run();
     startedMax = Math.max(startedMax, started.size);
   }

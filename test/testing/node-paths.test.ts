@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { childProcess, createNode, memoryTransport, type Node, pool } from "../../src/index.js";
 import { type Here, nodePaths, NodeTestError, type NodeTestPath } from "../../src/testing/index.js";
+import { samplePaths } from "./sampled-paths.js";
 
 type Options = Partial<Parameters<typeof createNode>[0]>;
 
@@ -46,7 +47,7 @@ test.for<[string, Options]>([
   };
   const states = Object.fromEntries(STATES.map((state) => [state, checkOf(state)]));
   const paths = nodePaths(shop(options), { children: options.children ?? [], states });
-  await runAll(paths);
+  await runAll(samplePaths(paths));
   expect(seen).toEqual(new Set(STATES));
   expect(new Set(paths.map(({ description }) => description)).size).toBe(paths.length);
 });
@@ -82,7 +83,7 @@ test.for<[string, Options]>([
     });
     return paths.filter(({ description }) => description.includes(setback));
   };
-  await runAll(pathsOf(true));
+  await runAll(samplePaths(pathsOf(true)));
   await expect(runAll(pathsOf(false))).rejects.toThrow("the check of SYNCHRONIZED has failed");
 });
 
@@ -117,7 +118,7 @@ test("checks can call the stand-ins that are ready, and wait in virtual time", a
       DEGRADED: (node, { ready }) => expect(node.child("mail")?.link === "alive").toBe(ready.includes("mail")),
     },
   });
-  await runAll(paths);
+  await runAll(samplePaths(paths));
   expect(answers).toBeGreaterThan(0);
   const wait = (node: Node) => new Promise<void>((resolve) => void node.clock.setTimeout(resolve, 20_000));
   await nodePaths(shop({ children }), { states: { CONNECTING: wait } })
@@ -178,7 +179,7 @@ test.for<[string, Options]>([
   ["telemetry", { telemetry: { attach: throwBug } }],
 ])("an error of %s fails every path", async ([, options]) => {
   expect.hasAssertions();
-  for (const path of nodePaths(shop(options))) {
+  for (const path of samplePaths(nodePaths(shop(options)))) {
     await expect(path.run()).rejects.toMatchObject({ code: "NODE_TEST_FAILED", cause: BUG });
   }
 });
@@ -201,7 +202,7 @@ test.for<[string, Options]>([
   ["a recovery timeout too short for a parent's return", { path: "shop.mail", recoveryTimeoutMs: 1 }],
   ["a listener that never ends", { extend: (node) => void node.on("state.changed", () => new Promise(() => {})) }],
 ])("%s fails no path", async ([, options]) => {
-  await expect(runAll(nodePaths(shop(options)))).resolves.toBeUndefined();
+  await expect(runAll(samplePaths(nodePaths(shop(options))))).resolves.toBeUndefined();
 });
 
 test("mistakes in the arguments are named", () => {

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { childProcess, createNode, type Node } from "../../src/index.js";
 import { type Here, nodePaths, type NodeTestOptions } from "../../src/testing/index.js";
+import { samplePaths } from "./sampled-paths.js";
 
 type Options = Partial<Parameters<typeof createNode>[0]>;
 
@@ -11,6 +12,11 @@ const orders = (options: Options) => (here: Here) =>
 
 async function runAll<Tested extends Node>(create: (here: Here) => Tested, options?: NodeTestOptions<Tested>) {
   for (const path of nodePaths(create, options)) await path.run();
+}
+
+/** For a correct service. A bug may show on only one path, so `runAll` looks for it. */
+async function runSample<Tested extends Node>(create: (here: Here) => Tested, options?: NodeTestOptions<Tested>) {
+  for (const path of samplePaths(nodePaths(create, options))) await path.run();
 }
 
 const BUGS = [
@@ -43,7 +49,8 @@ describe.each<[string, Options]>([
       node.on("sync.received", () => expect(bug).not.toBe("throws at a document"));
       return node;
     };
-    return runAll(create, {
+    const run = bug === undefined ? runSample : runAll;
+    return run(create, {
       states: {
         SYNCHRONIZED: ({ usesMail, isPaused }) => expect([usesMail, isPaused]).toEqual([true, false]),
         DEGRADED: ({ usesMail }, { ready }) => expect(usesMail).toBe(ready.includes("mail")),
@@ -63,7 +70,7 @@ describe.each<[string, Options]>([
       const names = await Promise.all(paths.map((path) => node.call(path, "name")));
       expect(names).toEqual([...paths.slice(0, -1), "id"]);
     };
-    await runAll(orders({ ...options, initTimeoutMs: 300 }), { standIns, states: { SYNCHRONIZED } });
+    await runSample(orders({ ...options, initTimeoutMs: 300 }), { standIns, states: { SYNCHRONIZED } });
   });
 });
 
@@ -95,7 +102,7 @@ test.each<Options>([
   { detection: "fast" },
 ])("the paths stay within the limits %j", async (limits) => {
   const children = [{ id: "mail", start }, { id: "stock" }];
-  await expect(runAll(orders({ children, ...limits }))).resolves.toBeUndefined();
+  await expect(runSample(orders({ children, ...limits }))).resolves.toBeUndefined();
 });
 
 test.each(["shop.orders", "shop.orders.typo", "other.users", "shop..users"])("%s cannot have a stand-in", (key) => {

@@ -5,6 +5,7 @@ import { type AnyEventObject, type AnyStateMachine, assign, createMachine, setup
 import { actorKind, liveKind } from "../../src/app.js";
 import { ask, reply, sendToNode } from "../../src/index.js";
 import { testNode } from "../../src/testing/index.js";
+import { IS_WHOLE, sized } from "../support/sample.js";
 import { failureOf, RACES, tree } from "./generated-kit.js";
 
 type Options = NonNullable<Parameters<typeof testNode>[1]>;
@@ -57,7 +58,9 @@ const bookedOnce: Options["check"] = (_node, { views }) =>
 const eventually: Options["eventually"] = (_node, { view }) => view.value === "idle" || view.value === "served";
 
 describe.each(["node", "durable", "live"] as const)("an ask of a %s", (sort) => {
-  it.each([{}, { outside: {} }])("books twice after a timeout, on a path that replays: %o", async (more) => {
+  const searches = sized({ sample: [sort === "node" ? {} : { outside: {} }], whole: [{}, { outside: {} }] });
+
+  it.each(searches)("books twice after a timeout, on a path that replays: %o", async (more) => {
     const options = { ...RACES, ...more, check: bookedOnce };
     const test = (replay?: string) =>
       failureOf(testDesk(sort, ledger({ countsOnce: false }), {}, { ...options, ...(replay && { replay }) }));
@@ -67,7 +70,7 @@ describe.each(["node", "durable", "live"] as const)("an ask of a %s", (sort) => 
     expect(await test(failure)).toBe(failure);
   });
 
-  it("stalls if the asker gives up after one failure", async () => {
+  it.runIf(IS_WHOLE || sort === "durable")("stalls if the asker gives up after one failure", async () => {
     const failure = await failureOf(testDesk(sort, ledger(), { onError: "stuck" }, { ...RACES, eventually }));
     expect(failure).toContain("eventually never holds");
     expect(failure).not.toMatch(/xstate|ask:/);

@@ -13,11 +13,13 @@ import {
 } from "xstate";
 import { callTree, createNode, nodeChildren, nodeDocument, sendToNode } from "../../src/index.js";
 import { type Here, testNode } from "../../src/testing/index.js";
+import { sample } from "../support/sample.js";
 import { failureOf, tree } from "./generated-kit.js";
 
 type Check = NonNullable<NonNullable<Parameters<typeof testNode>[1]>["check"]>;
 
 const RACES = { subtree: true, races: true };
+const SEEDS = sample([1, 2, 3, 4, 5, 6, 7, 8, 9, 10], 3);
 
 describe("an answer that crosses a repeated request", () => {
   const desk = createMachine({
@@ -191,7 +193,7 @@ it("lets time pass between the steps of a single machine, which is always settle
   expect(await failureOf(testNode(create, { ...options, races: true }))).toMatch(/time passes[^]*abandoned/);
 });
 
-it.each([1, 2, 3])(
+it.each(sample([1, 2, 3], 1))(
   "accepts documents, stand-ins, callTree, and children that finish or are unlisted (seed %i)",
   async (seed) => {
     const job = setup({ actors: { nodeDocument, work: fromPromise(async () => {}) } }).createMachine({
@@ -264,8 +266,7 @@ it("fails no seed for an event that is repeated after a restart, without races",
   });
   const check: Check = (node, { views, hasStopped }): void =>
     assert.ok(hasStopped || node.state !== "SYNCHRONIZED" || views["top.fan"]?.value === "on");
-  const seeds = Array.from({ length: 10 }, (_, seed) => seed + 1);
-  for (const seed of seeds) expect(await failureOf(testNode(create, { subtree: true, seed, check }))).toBe("");
+  for (const seed of SEEDS) expect(await failureOf(testNode(create, { subtree: true, seed, check }))).toBe("");
 });
 
 it("fails no seed for an event that is repeated for a listed child, without subtree", async () => {
@@ -282,8 +283,7 @@ it("fails no seed for an event that is repeated for a listed child, without subt
   const listed = { machineOptions: { children: () => [{ id: "fan" }] }, supervision: { template: { machine: fan } } };
   const check: Check = (node, { view, hasStopped }): void =>
     assert.ok(hasStopped || node.state !== "SYNCHRONIZED" || view.value === "acknowledged");
-  for (let seed = 1; seed <= 10; seed++)
-    expect(await failureOf(testNode(tree({ machine, ...listed }), { seed, check }))).toBe("");
+  for (const seed of SEEDS) expect(await failureOf(testNode(tree({ machine, ...listed }), { seed, check }))).toBe("");
 });
 
 it("does not prolong a step for an event to a child that has finished, without races", async () => {

@@ -7,6 +7,7 @@ import { type RealStart, startWithRaces } from "../../src/testing/machine-nodes/
 import { Visits } from "../../src/testing/machine-nodes/model/visits.js";
 import { resolveSettings } from "../../src/testing/machine-nodes/options.js";
 import { RaceRounds } from "../../src/testing/machine-nodes/races/race-rounds.js";
+import { sample } from "../support/sample.js";
 import { failureOf } from "./generated-kit.js";
 import { ROUND_TREES, roundTest } from "./round-trees.js";
 
@@ -23,7 +24,7 @@ class PlainExplorer extends Explorer {
   }
 }
 
-describe.for(Object.entries(ROUND_TREES))("%s", ([, treeOf]) => {
+describe.for(sample(Object.entries(ROUND_TREES), 2))("%s", ([, treeOf]) => {
   function prepare(isFaulty: boolean) {
     const { create, options, world } = roundTest(treeOf(isFaulty));
     const settings = resolveSettings({ ...options, outside: world } as never);

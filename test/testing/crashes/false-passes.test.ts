@@ -14,6 +14,7 @@ import {
 } from "xstate";
 import { nodeOf } from "../../../src/index.js";
 import { replayCrash } from "../../../src/testing/index.js";
+import { sample } from "../../support/sample.js";
 import { crashOfChild, crashOfLiveActor, type Fields } from "./crashed.js";
 
 const machineOf = ({ actors, ...config }: Fields): AnyStateMachine =>
@@ -335,10 +336,10 @@ async function reportOf(crashOf: typeof crashOfChild, { config, events: sent = e
 afterEach(() => void vi.unstubAllEnvs());
 
 describe.each([
-  ["a supervised machine", crashOfChild, { ...UNTOLD, ...UNTOLD_FROM_OLDEST }],
-  ["a live actor", crashOfLiveActor, UNTOLD],
-])("the replay of %s", (_, crashOf, untold) => {
-  it.each(Object.entries(REPEATED))("repeats a crash that depends on %s, and passes after the fix", async (__, row) => {
+  ["a supervised machine", crashOfChild, Object.entries(REPEATED), { ...UNTOLD, ...UNTOLD_FROM_OLDEST }],
+  ["a live actor", crashOfLiveActor, sample(Object.entries(REPEATED), 8), UNTOLD],
+])("the replay of %s", (_, crashOf, repeated, untold) => {
+  it.each(repeated)("repeats a crash that depends on %s, and passes after the fix", async (__, row) => {
     const report = await reportOf(crashOf, row);
     const error = await replayCrash(machineOf(row.config(false)), report, row.options).catch(
       (thrown: unknown) => thrown,

@@ -15,6 +15,7 @@ import {
 } from "../../../src/tree/protocol/payloads/payload.js";
 import { UNREADABLE } from "../../../src/tree/protocol/reader.js";
 import { isWellFormed } from "../../../src/tree/protocol/well-formed.js";
+import { sized } from "../../support/sample.js";
 import { plain } from "./arbitraries.js";
 
 function travel(value: unknown): unknown {
@@ -98,7 +99,7 @@ describe("an allowed payload", () => {
         // Not toStrictEqual: it takes a property named constructor for the class.
         expect(isDeepStrictEqual(travel(value), arrival(value))).toBe(true);
       }),
-      { numRuns: 1_000 },
+      { numRuns: sized({ sample: 200, whole: 1_000 }) },
     );
   });
 
@@ -184,7 +185,7 @@ describe("msgpackr and we", () => {
         expect(isDeepStrictEqual(plain(packr.unpack(bytes)), arrival(value))).toBe(true);
         expect(isDeepStrictEqual(decodePayload(packr.pack(arrival(value)), "input"), arrival(value))).toBe(true);
       }),
-      { numRuns: 500 },
+      { numRuns: sized({ sample: 100, whole: 500 }) },
     );
   });
 
@@ -196,7 +197,7 @@ describe("msgpackr and we", () => {
         expect(isWellFormed(bytes, { allowTimestamps: true })).toBe(true);
         expect(isDeepStrictEqual(value, plain(packr.unpack(bytes)))).toBe(true);
       }),
-      { numRuns: 3_000 },
+      { numRuns: sized({ sample: 600, whole: 3_000 }) },
     );
   });
 });
@@ -295,7 +296,7 @@ describe("objects that resemble each other", () => {
           expect(isDeepStrictEqual(value, plain(packr.unpack(message)))).toBe(true);
         }
       }),
-      { numRuns: 1_000 },
+      { numRuns: sized({ sample: 200, whole: 1_000 }) },
     );
   });
 

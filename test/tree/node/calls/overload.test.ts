@@ -5,9 +5,15 @@ import { seededRandom, SimulatedWorld } from "../../../../src/testing/index.js";
 import { offer, work } from "../../../simulation/peaks/load.js";
 import { playPeak } from "../../../simulation/peaks/peak-run.js";
 import { type Shape, SHAPES, SLOTS, startService } from "../../../simulation/peaks/service.js";
+import { IS_WHOLE, sample } from "../../../support/sample.js";
 import { Fleet } from "../fleet-kit.js";
 
 const POOLS = SHAPES.filter((shape) => shape !== "node");
+
+/** The sample runs such a test on a node, and on one kind of pool. The pools take turns. */
+function hasTurn(shape: Shape, turn: number): boolean {
+  return IS_WHOLE || shape === "node" || shape === POOLS[turn % POOLS.length];
+}
 
 interface Setup {
   readonly queueMax?: number;
@@ -47,28 +53,37 @@ async function goodput(shape: Shape, load: number, durationMs: () => number, set
 }
 
 describe.each(SHAPES)("an overloaded %s", (shape) => {
-  test.each([2, 5])("answers 90 percent of what it can at %i times its capacity", async (load) => {
-    const random = seededRandom(1);
-    expect(await goodput(shape, load, () => 900 + 200 * random())).toBeGreaterThanOrEqual(0.9);
-  });
+  test.each(shape === "node" ? [2, 5] : sample([2, 5], 1))(
+    "answers 90 percent of what it can at %i times its capacity",
+    async (load) => {
+      const random = seededRandom(1);
+      expect(await goodput(shape, load, () => 900 + 200 * random())).toBeGreaterThanOrEqual(0.9);
+    },
+  );
 
-  test("answers 70 percent of what it can with exponentially distributed durations", async () => {
-    const random = seededRandom(1);
-    expect(await goodput(shape, 2, () => -1_000 * Math.log(1 - random()))).toBeGreaterThanOrEqual(0.7);
-  });
+  test.runIf(hasTurn(shape, 0))(
+    "answers 70 percent of what it can with exponentially distributed durations",
+    async () => {
+      const random = seededRandom(1);
+      expect(await goodput(shape, 2, () => -1_000 * Math.log(1 - random()))).toBeGreaterThanOrEqual(0.7);
+    },
+  );
 
-  test.each([5, "stall"] as const)("answers all calls three deadlines after a peak (%s)", async (load) => {
-    const report = await playPeak(1, { shape, load, timeoutMs: 2_000, obeysAbort: false });
-    expect(report.broken).toEqual([]);
-  });
+  test.runIf(hasTurn(shape, 1)).each([5, "stall"] as const)(
+    "answers all calls three deadlines after a peak (%s)",
+    async (load) => {
+      const report = await playPeak(1, { shape, load, timeoutMs: 2_000, obeysAbort: false });
+      expect(report.broken).toEqual([]);
+    },
+  );
 
-  test("adapts when handlers that obey their signal become slower", async () => {
+  test.runIf(hasTurn(shape, 2))("adapts when handlers that obey their signal become slower", async () => {
     let calls = 0;
     const durationMs = (): number => (calls++ < 50 ? 100 : 1_000);
     expect(await goodput(shape, 2, durationMs, { obeysAbort: true })).toBeGreaterThanOrEqual(0.9);
   });
 
-  test("loses nothing of a later burst that just fits its deadlines", async () => {
+  test.runIf(hasTurn(shape, 3))("loses nothing of a later burst that just fits its deadlines", async () => {
     const { world, clock, call } = await serviceOf(shape);
     offer(clock, 2 * SLOTS, [0, 8_000], () => call(1_000, 3_000));
     const burst = offer(clock, 5_000 * SLOTS, [12_000, 12_001], () => call(200, 1_400));
@@ -76,7 +91,7 @@ describe.each(SHAPES)("an overloaded %s", (shape) => {
     expect(burst).toMatchObject({ answered: burst.offered, errors: [] });
   });
 
-  test("keeps answering a quick operation beside the slow one", async () => {
+  test.runIf(hasTurn(shape, 5))("keeps answering a quick operation beside the slow one", async () => {
     const { world, clock, call } = await serviceOf(shape);
     const random = seededRandom(1);
     offer(clock, 2 * SLOTS, [0, 25_000], () => call(800 + 400 * random(), 4_000));

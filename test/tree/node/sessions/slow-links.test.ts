@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { createNode, type Node, pool } from "../../../../src/index.js";
 import { SimulatedWorld } from "../../../../src/testing/world/simulated-world.js";
+import { sample, sized } from "../../../support/sample.js";
 import { logbook, record, World } from "../kit.js";
 
 const PATIENT = { timeoutMs: 600_000 };
@@ -55,34 +56,45 @@ const TRANSFERS: Record<string, (stage: Fleet, sizes: readonly number[]) => Prom
   },
 };
 
-describe.each(Object.entries(TRANSFERS))("%s", (_, transfer) => {
-  test.each([
-    [1, 900_000, 256],
-    [1, 230_000, 32],
-    [60, 9_000, 128],
-    [200, 2_000, 256],
-    [300, 900, 128],
-  ])("cross once: %i of %i bytes at %i kbit/s", async (count, size, kbits) => {
-    const stage = await fleet(kbits);
-    const changes = record(stage.hq, "child.changed");
-    const startMs = stage.world.clock.now();
-    const arrived = await transfer(
-      stage,
-      Array.from({ length: count }, () => size),
-    );
-    const { sentBytes, receivedBytes } = stage.traffic;
-    expect(arrived.filter((each) => each === text(size))).toHaveLength(count);
-    expect(Math.max(sentBytes, receivedBytes) / (count * size)).toBeLessThan(1.2);
-    expect(stage.world.clock.now() - startMs).toBeLessThan((1.25 * 8 * count * size) / kbits);
-    expect(changes.filter(({ state }) => state === "dead" || state === "opening")).toEqual([]);
-  });
+const LOADS = [
+  [1, 900_000, 256],
+  [1, 230_000, 32],
+  [60, 9_000, 128],
+  [200, 2_000, 256],
+  [300, 900, 128],
+] as const;
 
-  test.each([1, 2, 3])("arrive intact although frames are lost, doubled and reordered (seed %i)", async (seed) => {
-    const stage = await fleet(1_000, { seed, network: { drop: 0.15, duplicate: 0.1, reorder: true } });
-    const arrived = await transfer(stage, [100_000, 100_000, 100_000]);
-    expect(arrived.filter((each) => each === text(100_000))).toHaveLength(3);
-    expect(stage.traffic.sentBytes + stage.traffic.receivedBytes).toBeLessThan(2 * 300_000);
-  });
+describe.each(Object.entries(TRANSFERS))("%s", (name, transfer) => {
+  // In the sample, each transfer has one load, and each load has a transfer.
+  const turn = Object.keys(TRANSFERS).indexOf(name) % LOADS.length;
+
+  test.each(sized({ sample: LOADS.slice(turn, turn + 1), whole: [...LOADS] }))(
+    "cross once: %i of %i bytes at %i kbit/s",
+    async (count, size, kbits) => {
+      const stage = await fleet(kbits);
+      const changes = record(stage.hq, "child.changed");
+      const startMs = stage.world.clock.now();
+      const arrived = await transfer(
+        stage,
+        Array.from({ length: count }, () => size),
+      );
+      const { sentBytes, receivedBytes } = stage.traffic;
+      expect(arrived.filter((each) => each === text(size))).toHaveLength(count);
+      expect(Math.max(sentBytes, receivedBytes) / (count * size)).toBeLessThan(1.2);
+      expect(stage.world.clock.now() - startMs).toBeLessThan((1.25 * 8 * count * size) / kbits);
+      expect(changes.filter(({ state }) => state === "dead" || state === "opening")).toEqual([]);
+    },
+  );
+
+  test.each(sample([1, 2, 3], 1))(
+    "arrive intact although frames are lost, doubled and reordered (seed %i)",
+    async (seed) => {
+      const stage = await fleet(1_000, { seed, network: { drop: 0.15, duplicate: 0.1, reorder: true } });
+      const arrived = await transfer(stage, [100_000, 100_000, 100_000]);
+      expect(arrived.filter((each) => each === text(100_000))).toHaveLength(3);
+      expect(stage.traffic.sentBytes + stage.traffic.receivedBytes).toBeLessThan(2 * 300_000);
+    },
+  );
 });
 
 describe.each([

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { propertyOf } from "../../../../src/base/mishaps.js";
+import { sample } from "../../../support/sample.js";
 import { startService, type Tools } from "./signal-service.js";
 
 interface Context {
@@ -15,14 +16,19 @@ const finding =
 const withFind = (tools: Tools) => ({ find: finding(tools) });
 
 describe("handlers that obey their signal", () => {
-  test.for([2, 5])("answer 90 percent of the capacity at %i times the load, after three timeouts", async (load) => {
-    const service = await startService(withFind);
-    service.offer("find", load * CAPACITY, [0, 10]);
-    await service.run(11);
-    expect(service.answered("find", 3, 5)).toBeGreaterThan(0.9 * 2 * CAPACITY);
-    expect(service.answered("find", 5, 10)).toBeGreaterThan(0.9 * 5 * CAPACITY);
-    expect(service.overloads()).toEqual([expect.stringMatching(/calls of find .* it now runs .* set its concurrency/)]);
-  });
+  test.for(sample([5, 2], 1))(
+    "answer 90 percent of the capacity at %i times the load, after three timeouts",
+    async (load) => {
+      const service = await startService(withFind);
+      service.offer("find", load * CAPACITY, [0, 10]);
+      await service.run(11);
+      expect(service.answered("find", 3, 5)).toBeGreaterThan(0.9 * 2 * CAPACITY);
+      expect(service.answered("find", 5, 10)).toBeGreaterThan(0.9 * 5 * CAPACITY);
+      expect(service.overloads()).toEqual([
+        expect.stringMatching(/calls of find .* it now runs .* set its concurrency/),
+      ]);
+    },
+  );
 
   test("keep answering if they need most of their timeout", async () => {
     const service = await startService(({ query }) => ({ find: (_, { signal }) => query(0.6, signal) }));
@@ -225,7 +231,7 @@ test("a limit rejects none of the calls that the operation answers from a cache"
 });
 
 describe("where no limit acts, the node warns", () => {
-  test.for([1.3, 2])("of a concurrency that is too high, and names a lower one (load %d)", async (load) => {
+  test.for(sample([1.3, 2], 1))("of a concurrency that is too high, and names a lower one (load %d)", async (load) => {
     const overload = async (concurrency: number) => {
       const service = await startService(withFind, { concurrency });
       service.offer("find", load * CAPACITY, [0, 12]);

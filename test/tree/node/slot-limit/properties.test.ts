@@ -4,9 +4,11 @@
  */
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../../src/testing/index.js";
+import { sized } from "../../../support/sample.js";
 import { serveAll, type Tools, type Workload } from "./service.js";
 
-const SEEDS = Array.from({ length: Number(process.env["SEEDS"] ?? 10) }, (_, seed) => seed + 1);
+const SEED_COUNT = Number(process.env["SEEDS"] ?? sized({ sample: 2, whole: 10 }));
+const SEEDS = Array.from({ length: SEED_COUNT }, (_, seed) => seed + 1);
 
 const exponential = (tools: Tools) => -Math.log(1 - tools.random());
 
