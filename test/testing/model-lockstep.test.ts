@@ -22,9 +22,10 @@ import { sized } from "../support/sample.js";
 import { DIFFERING, IMITATED, REPEATED_SYSTEM_ID, treeWith } from "./actor-members.js";
 import { randomTree } from "./random-trees.js";
 
-const TREES = 40;
-const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, index) => index + 1);
-const SEEDS = seedsUpTo(Number(process.env["MODEL_SEEDS"] ?? sized({ sample: 8, whole: TREES })));
+const SEED_COUNT = Number(process.env["MODEL_SEEDS"] ?? sized({ sample: 8, whole: 40 }));
+const SEEDS = Array.from({ length: SEED_COUNT }, (_, index) => index + 1);
+/** Each planted mistake shows in one of these trees. */
+const REVEALING_SEEDS = sized({ sample: [2, 4, 40], whole: SEEDS });
 const STEPS = 25;
 /** Random machines may double their events in each step. */
 const BATCH_MAX = 8;
@@ -220,6 +221,6 @@ it.for([
   { mistake: "lets an actor's host lose nothing", plant: () => vi.spyOn(ModelTree.prototype, "crashHost") },
 ])("fails a model that $mistake", async ({ plant }) => {
   using mistake = plant().mockReturnValue();
-  await expect(walkAll(seedsUpTo(TREES))).rejects.toThrow("to deeply equal");
+  await expect(walkAll(REVEALING_SEEDS)).rejects.toThrow("to deeply equal");
   expect(mistake).toHaveBeenCalled();
 });
