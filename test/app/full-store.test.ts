@@ -5,6 +5,7 @@ import { createMachine } from "xstate";
 import { actorKind, fromWorkflow, startApp } from "../../src/app.js";
 import { eventually } from "../support/eventually.js";
 import { findings } from "../support/findings.js";
+import { sample } from "../support/sample.js";
 import { recorder, welcome } from "./shop.js";
 import { shopOn } from "./storages.js";
 
@@ -15,9 +16,14 @@ const STEPS = [
 ];
 
 it.each([
-  ["a folder", { bytesMax: 300_000 }],
   ["a folder", { keysMax: 80 }],
-  ["JetStream", { bytesMax: 300_000 }],
+  ...sample(
+    [
+      ["a folder", { bytesMax: 300_000 }],
+      ["JetStream", { bytesMax: 300_000 }],
+    ] as const,
+    1,
+  ),
 ] as const)("on %s with %o, it warns, rejects new runs, and finishes accepted ones", async (storage, store) => {
   const { logger, warnings } = recorder();
   const options = { ...(await shopOn(storage)), logger, parts: { services: { store } } };

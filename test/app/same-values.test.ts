@@ -4,9 +4,10 @@ import { assign, createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, operation, startApp, task } from "../../src/app.js";
 import { seededRandom } from "../../src/testing/world/prng.js";
 import { resultOf, variable } from "../../src/workflows.js";
+import { sized } from "../support/sample.js";
 import { shopOn } from "./storages.js";
 
-const SEEDS = Number(process.env["FUZZ_RUNS"] ?? 30);
+const SEEDS = Number(process.env["FUZZ_RUNS"] ?? sized({ sample: 5, whole: 30 }));
 
 const LEAVES: readonly (() => unknown)[] = [
   () => Buffer.from("hi"),

@@ -5,6 +5,7 @@ import type { App } from "../../src/app.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import { simulatedBacklog } from "../tasks/backlog/simulation/simulated-backlog.js";
 import { SimulatedTable } from "../tasks/backlog/simulation/simulated-table.js";
+import { sample } from "../support/sample.js";
 import { Fleet } from "./fleet.js";
 
 type Call = (app: App) => Promise<unknown>;
@@ -47,7 +48,7 @@ async function longestCreateMs(seed: number, beside: Call = async () => {}) {
   return Math.max(...(await fleet.within(600_000, Promise.all(waits))));
 }
 
-describe.each([1, 2])("creates with ids and a limit of 1 (seed %i)", (seed) => {
+describe.each(sample([1, 2], 1))("creates with ids and a limit of 1 (seed %i)", (seed) => {
   it("are answered within five commits", async () => {
     expect(await longestCreateMs(seed)).toBeLessThan(5 * COMMIT_MS);
   });

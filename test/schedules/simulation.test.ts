@@ -13,8 +13,9 @@ import { workflows, type Workflows } from "../../src/workflows.js";
 import { simulatedLog } from "../log/simulation/simulated-log.js";
 import { SimulatedServer } from "../log/simulation/simulated-server.js";
 import { ClockJumps } from "../coordination/simulation/clock-jumps.js";
+import { sized } from "../support/sample.js";
 
-const SEEDS = Number(process.env["SCHEDULE_SEEDS"] ?? 3);
+const SEEDS = Number(process.env["SCHEDULE_SEEDS"] ?? sized({ sample: 1, whole: 3 }));
 const EVERY_MS = 10_000;
 const FAULTS = 12;
 

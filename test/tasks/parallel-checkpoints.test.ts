@@ -5,6 +5,7 @@ import { sleep } from "../../src/base/async/sleep.js";
 import type { Clock } from "../../src/base/time/clock.js";
 import { snooze, type TaskContext, tasks } from "../../src/services.js";
 import { Cluster } from "../actors/cluster/kit.js";
+import { sized } from "../support/sample.js";
 
 type Trouble = "error" | "snooze";
 
@@ -30,6 +31,8 @@ interface Place {
 
 /** The long outage outlasts the worker's lease. */
 const OUTAGE_MS = { shortOutage: 300, longOutage: 30_000 };
+
+const RUNS = sized({ sample: { numRuns: 20 }, whole: {} });
 
 function plans(hasPlainFailures: boolean): fc.Arbitrary<Plan> {
   const ms = fc.constantFrom(0, 1, 2, 30, 100, 400);
@@ -163,6 +166,7 @@ it("work runs once beside checkpoints that fail, and through stops", async () =>
     fc.asyncProperty(plans(false), faults("stop", "shortOutage"), async (plan, schedule) => {
       expect(await complete(plan, schedule)).toMatchObject({ repeated: [], partial: [], changed: [] });
     }),
+    RUNS,
   );
 });
 
@@ -171,5 +175,6 @@ it("a value is never partial and never changes, and a race keeps its winner", as
     fc.asyncProperty(plans(true), faults("stop", "shortOutage", "longOutage"), async (plan, schedule) => {
       expect(await complete(plan, schedule)).toMatchObject({ partial: [], changed: [], otherWinners: [] });
     }),
+    RUNS,
   );
 });

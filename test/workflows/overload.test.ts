@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { sequential, type StepContext, type Workflow, workflows, workSteps } from "../../src/workflows.js";
 import { hostedTree } from "../coordination/kit.js";
+import { sample } from "../support/sample.js";
 import { fail } from "./conformance/stage.js";
 
 const work = (id: string, ms = 1_000) => ({ id, type: "work", input: ms });
@@ -61,7 +62,7 @@ describe("runs that have begun", () => {
     expect(await runs("completed")).toBe(3);
   });
 
-  it.each([1, 4])("share %i slots with new runs while they keep retrying", async (runsMax) => {
+  it.each(sample([1, 4], 1))("share %i slots with new runs while they keep retrying", async (runsMax) => {
     const { clock, start, runs } = await overloaded(runsMax);
     const retry = { maxAttempts: 1_000, initialDelayMs: 6_000, maxDelayMs: 6_000 };
     await start([{ id: "down", input: 2_000, retry }], 5 * runsMax);
@@ -71,7 +72,7 @@ describe("runs that have begun", () => {
     expect(await runs("completed")).toBe(3);
   });
 
-  it.each([1, 4])("share %i slots between two large fan-outs and new runs", async (runsMax) => {
+  it.each(sample([4, 1], 1))("share %i slots between two large fan-outs and new runs", async (runsMax) => {
     const { clock, start, runs, starts } = await overloaded(runsMax);
     await start([{ id: "rows", workflow: [work("row")], map: { over: Array(100).fill(0) } }], 2);
     await clock.advance(2_000);

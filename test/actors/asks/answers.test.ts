@@ -12,14 +12,14 @@ import {
   HOUR_MS,
   KINDS,
   pair,
-  pairsOf,
   receiverOf,
   replyTo,
+  sampledPairsOf,
   Scene,
   sendTo,
 } from "./kit.js";
 
-describe.each(pairsOf(ASKERS))("$from asks $to", (kinds) => {
+describe.each(sampledPairsOf(ASKERS))("$from asks $to", (kinds) => {
   const path = kinds.to === "node" ? "shop.host" : `${kinds.to}-host/host`;
 
   it("gets an answer of the same step or a later one, and only the first", async () => {
@@ -97,7 +97,7 @@ describe.each(pairsOf(ASKERS))("$from asks $to", (kinds) => {
   });
 });
 
-describe.each(pairsOf(KINDS))("$from asks $to", (kinds) => {
+describe.each(sampledPairsOf(KINDS))("$from asks $to", (kinds) => {
   it("takes no reply with a wrong id, and crashes at no wrong replyTo", async () => {
     const { scene, go, tell, got, heard } = await pair(kinds);
     await go({ type: "keep" });

@@ -6,6 +6,7 @@ import { type LiveHandle, type LiveKind, liveKind, sendToActor } from "../../../
 import { ask, type Client, machineAt, type MachineError, type Node, reply, sendToNode } from "../../../src/index.js";
 import { Cluster, type ClusterOptions } from "../cluster/kit.js";
 import { machineOf } from "../three-kinds.js";
+import { sample } from "../../support/sample.js";
 
 export const KINDS = ["node", "live", "durable"] as const;
 export type Kind = (typeof KINDS)[number];
@@ -15,6 +16,12 @@ export type Asker = (typeof ASKERS)[number];
 
 export const pairsOf = <From extends Asker>(askers: readonly From[], receivers: readonly Kind[] = KINDS) =>
   askers.flatMap((from) => receivers.map((to) => ({ from, to })));
+
+/** A sample has every kind of asker and of receiver, and each pair in which a durable actor asks. */
+export function sampledPairsOf<From extends Asker>(askers: readonly From[]) {
+  const others = pairsOf(askers.filter((from) => from !== "durable"));
+  return [...sample(others, askers.length), ...pairsOf(askers.filter((from) => from === "durable"))];
+}
 
 /** No test lets this much time pass, so an ask with this timeout has ended for another reason. */
 export const HOUR_MS = 3_600_000;

@@ -7,7 +7,7 @@ import { census } from "../../support/census.js";
 import { PATIENTLY } from "../../support/patience.js";
 import { machineOf } from "../three-kinds.js";
 import { range } from "../cluster/kit.js";
-import { type Args, fail, HOUR_MS, KINDS, pairsOf, receiverOf, Scene } from "./kit.js";
+import { type Args, fail, HOUR_MS, KINDS, receiverOf, sampledPairsOf, Scene } from "./kit.js";
 
 /** Each is counted, so a few show a leak. */
 const ASKS = 200;
@@ -83,7 +83,7 @@ describe.each(["node", "live"] as const)("a %s", (kind) => {
   });
 });
 
-it.each(pairsOf(KINDS))("a $from gets all answers to a burst of questions for a $to", async ({ from, to }) => {
+it.each(sampledPairsOf(KINDS))("a $from gets all answers to a burst of questions for a $to", async ({ from, to }) => {
   const scene = new Scene();
   const { logic } = await scene.place(to, "host", receiverOf([]));
   const got: unknown[] = [];

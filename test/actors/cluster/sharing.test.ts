@@ -5,6 +5,7 @@ import { actorKind, actors, type ActorsOf, logActors, sendToActor } from "../../
 import { memoryActors } from "../../../src/actors/state/memory.js";
 import { sleep } from "../../../src/base/async/sleep.js";
 import { memoryLog } from "../../../src/index.js";
+import { sample } from "../../support/sample.js";
 import { Cluster, type ClusterOptions, listKind, listMachine, range, SHARDS } from "./kit.js";
 
 const IDS = range(24).map((n) => `x${n}`);
@@ -274,24 +275,27 @@ describe("under loss, pauses and cuts", () => {
     }),
   );
 
-  it.each([1, 2, 3])("events and messages between kinds arrive once and in order (seed %i)", async (seed) => {
-    const network = { drop: 0.02, duplicate: 0.02 };
-    const { cluster, client, lists } = await started(["a", "b"], { seed, network });
-    for (const name of ["c", "d"]) await cluster.host(name, [relay]);
-    const relays = actors(client).of(relay);
-    const passing = IDS.slice(0, 6).map(async (id) => {
-      await relays.create(id, undefined, { timeoutMs: 100_000 });
-      for (const n of range(30)) {
-        await relays.send(id, { type: "pass", to: id, n }, { timeoutMs: 100_000 });
-        await sleep(cluster.world.clock, 1_000);
-      }
-      return (await lists.until(id, ({ context }) => context.seen.length >= 30)).context.seen;
-    });
-    const faults = ["pause", "disconnect", "isolate"] as const;
-    const processes = ["shop", "a", "b", "c", "d"];
-    await cluster.world.shake({ forMs: 30_000, intervalMs: 2_000, longestMs: 20_000, faults, processes });
-    for (const seen of await cluster.settle(Promise.all(passing), 300_000)) expect(seen).toEqual(range(30));
-    await cluster.world.run(40_000);
-    expect(cluster.shares("a", "b", "c", "d")).toEqual([4, 4, 4, 4]);
-  });
+  it.each(sample([1, 2, 3], 1))(
+    "events and messages between kinds arrive once and in order (seed %i)",
+    async (seed) => {
+      const network = { drop: 0.02, duplicate: 0.02 };
+      const { cluster, client, lists } = await started(["a", "b"], { seed, network });
+      for (const name of ["c", "d"]) await cluster.host(name, [relay]);
+      const relays = actors(client).of(relay);
+      const passing = IDS.slice(0, 6).map(async (id) => {
+        await relays.create(id, undefined, { timeoutMs: 100_000 });
+        for (const n of range(30)) {
+          await relays.send(id, { type: "pass", to: id, n }, { timeoutMs: 100_000 });
+          await sleep(cluster.world.clock, 1_000);
+        }
+        return (await lists.until(id, ({ context }) => context.seen.length >= 30)).context.seen;
+      });
+      const faults = ["pause", "disconnect", "isolate"] as const;
+      const processes = ["shop", "a", "b", "c", "d"];
+      await cluster.world.shake({ forMs: 30_000, intervalMs: 2_000, longestMs: 20_000, faults, processes });
+      for (const seen of await cluster.settle(Promise.all(passing), 300_000)) expect(seen).toEqual(range(30));
+      await cluster.world.run(40_000);
+      expect(cluster.shares("a", "b", "c", "d")).toEqual([4, 4, 4, 4]);
+    },
+  );
 });

@@ -13,10 +13,11 @@ import type { StoredActor } from "../../../src/actors/state/state.js";
 import { decodeSnapshot } from "../../../src/actors/statechart/snapshot-codec.js";
 import { seededRandom } from "../../../src/testing/world/prng.js";
 import { TEST_SEED } from "../../support/seed.js";
+import { sized } from "../../support/sample.js";
 import { EVENTS, randomMachine, World } from "./random-machine.js";
 import { Rig } from "./rig.js";
 
-const MACHINES = Number(process.env["FUZZ_RUNS"] ?? 30);
+const MACHINES = Number(process.env["FUZZ_RUNS"] ?? sized({ sample: 5, whole: 30 }));
 const STEPS = 30;
 /** A rare machine loops for ever, which plain XState does not notice. Its comparison ends there. */
 const MICROSTEPS_MAX = 20_000;

@@ -2,12 +2,13 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { applyEdit } from "../../simulation/mutations/mutation.js";
+import { sample } from "../../support/sample.js";
 import { ActorsRun } from "./actors-run.js";
 import { HandoffsRun } from "./handoffs/handoffs-run.js";
 import { ACTOR_MUTATIONS } from "./mutations.js";
 
 // The even seeds play one scenario each.
-it.each([1, 3, 61, 2, 4, 6, 8, 10, 12, 14, 26])("keeps the invariants with seed %i", async (seed) => {
+it.each([...sample([1, 3], 1), 61, 2, 4, 6, 8, 10, 12, 14, 26])("keeps the invariants with seed %i", async (seed) => {
   expect((await new ActorsRun(seed).run()).broken).toEqual([]);
 });
 
@@ -21,7 +22,7 @@ it("does not count the mark of a live host that has lost its shard as a crash", 
   expect((await new ActorsRun(9968).run()).broken).toEqual([]);
 });
 
-it.each([5, 15, 25])("keeps the invariants of tasks and runs with seed %i", async (seed) => {
+it.each(sample([5, 15, 25], 1))("keeps the invariants of tasks and runs with seed %i", async (seed) => {
   expect((await new HandoffsRun(seed).run()).broken).toEqual([]);
 });
 

@@ -1,10 +1,12 @@
 /** Services under all faults, in virtual time. `npm run simulate -- --agreement --seeds 1000` runs more, `--agreement --seed N` tells what happened. */
 import { expect, it } from "vitest";
+import { sized } from "../../support/sample.js";
 import { runScenario, SCENARIOS } from "./scenarios/scenarios.js";
 import { slowCommits } from "./scenarios/slow-commits.js";
 import { ServicesRun } from "./services-run.js";
 
-const SEEDS = 6;
+const SEEDS = sized({ sample: 2, whole: 6 });
+const ROUNDS = sized({ sample: 1, whole: 3 });
 
 it(`keeps every promise with ${SEEDS} seeds`, async () => {
   let operations = 0;
@@ -18,7 +20,7 @@ it(`keeps every promise with ${SEEDS} seeds`, async () => {
   expect(operations).toBeGreaterThan(100 * SEEDS);
 });
 
-it.each(Array.from({ length: 3 * SCENARIOS.length }, (_, place) => place + 1))(
+it.each(Array.from({ length: ROUNDS * SCENARIOS.length }, (_, place) => place + 1))(
   "keeps every promise in scenario %i",
   async (seed) => {
     expect((await runScenario(seed, seed)).broken).toBeNull();

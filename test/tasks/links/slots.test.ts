@@ -1,6 +1,7 @@
 /** A link's `slots` also count the copies that have outlived their claims. */
 import { describe, expect, it } from "vitest";
 import type { TaskContext, TaskOptions } from "../../../src/services.js";
+import { sample } from "../../support/sample.js";
 import { AT_SITE, startShop } from "./kit.js";
 
 const SLOTS = 3;
@@ -47,15 +48,18 @@ const TERMS: readonly { name: string; termsOf: (number: number) => Partial<TaskO
 ];
 
 describe.for(["down", "up"] as const)("a link that sends tasks %s", (route) => {
-  it.for(TERMS)("gets back the tasks whose copies run, with $name", async ({ termsOf }) => {
-    const { seen, create, interrupt, running, pass } = await startRenders(route);
-    for (let number = 0; number < 9; number++) await create(`t${number}`, termsOf(number));
-    await interrupt();
-    await interrupt();
-    expect(await running()).toEqual(["t0", "t1", "t2"]);
-    await pass(3 * RUN_MS);
-    expect(seen).toMatchObject({ peak: SLOTS, running: 0, started: { length: 9 } });
-  });
+  it.for(route === "down" ? TERMS : sample(TERMS, 1))(
+    "gets back the tasks whose copies run, with $name",
+    async ({ termsOf }) => {
+      const { seen, create, interrupt, running, pass } = await startRenders(route);
+      for (let number = 0; number < 9; number++) await create(`t${number}`, termsOf(number));
+      await interrupt();
+      await interrupt();
+      expect(await running()).toEqual(["t0", "t1", "t2"]);
+      await pass(3 * RUN_MS);
+      expect(seen).toMatchObject({ peak: SLOTS, running: 0, started: { length: 9 } });
+    },
+  );
 
   it("keeps its slots while the returned tasks wait for a rate limit", async () => {
     const { seen, create, interrupt, pass } = await startRenders(route);

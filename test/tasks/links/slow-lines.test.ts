@@ -4,6 +4,7 @@ import { linkTasks, startApp } from "fractal-tree/app";
 import { hosting, tasks } from "fractal-tree/services";
 import { SimulatedWorld } from "fractal-tree/testing";
 import { expect, it } from "vitest";
+import { sample } from "../../support/sample.js";
 
 /** 16 kbit/s. */
 const SLOW_BYTES_PER_SECOND = 2_000;
@@ -62,12 +63,17 @@ async function startShip({ roundTripMs = 10, commitMs = 0, slots = 100 } = {}) {
   return { world, app, warnings, office, create, cross, slowDown };
 }
 
-it.each([
-  { values: "inputs", count: 12, bytes: 8_000 },
-  { values: "results", count: 12, bytes: 8_000 },
-  { values: "inputs", count: 5, bytes: 60_000 },
-  { values: "results", count: 5, bytes: 60_000 },
-] as const)("sends $count $values of $bytes bytes up a slow line", async ({ values, count, bytes }) => {
+it.each(
+  sample(
+    [
+      { values: "inputs", count: 12, bytes: 8_000 },
+      { values: "results", count: 12, bytes: 8_000 },
+      { values: "results", count: 5, bytes: 60_000 },
+      { values: "inputs", count: 5, bytes: 60_000 },
+    ] as const,
+    2,
+  ),
+)("sends $count $values of $bytes bytes up a slow line", async ({ values, count, bytes }) => {
   const { cross, slowDown } = await startShip();
   const line = slowDown();
   await cross(values, count, bytes);
@@ -87,24 +93,32 @@ it("brings a backlog down a slow line with few slots", async () => {
   expect(await cross("orders", 12, 8_000)).toBeLessThan(120_000);
 });
 
-it.each([
-  { count: 12, bytes: 8_000 },
-  { count: 100, bytes: 1_000 },
-  { count: 100, bytes: 8_000 },
-])("brings $count inputs of $bytes bytes down a slow line, and warns once", async ({ count, bytes }) => {
+it.each(
+  sample(
+    [
+      { count: 12, bytes: 8_000 },
+      { count: 100, bytes: 1_000 },
+      { count: 100, bytes: 8_000 },
+    ],
+    1,
+  ),
+)("brings $count inputs of $bytes bytes down a slow line, and warns once", async ({ count, bytes }) => {
   const { warnings, cross, slowDown } = await startShip();
   slowDown();
   await cross("orders", count, bytes, 1_000_000);
   expect(warnings.filter((event) => event === "tasks.linkSlow")).toHaveLength(1);
 });
 
-it.each([40_000, 60_000])("warns that an input of %i bytes does not come down a slow line", async (bytes) => {
-  const { world, warnings, create, slowDown } = await startShip();
-  slowDown();
-  void create.orders(bytes);
-  await world.run(600_000);
-  expect(warnings).toContain("tasks.linkSlow");
-});
+it.each(sample([40_000, 60_000], 1))(
+  "warns that an input of %i bytes does not come down a slow line",
+  async (bytes) => {
+    const { world, warnings, create, slowDown } = await startShip();
+    slowDown();
+    void create.orders(bytes);
+    await world.run(600_000);
+    expect(warnings).toContain("tasks.linkSlow");
+  },
+);
 
 it("fills all slots with copies that run for long, down a slow line", async () => {
   const { world, app, office, slowDown } = await startShip({ slots: 30 });

@@ -2,13 +2,14 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { applyEdit } from "../../simulation/mutations/mutation.js";
+import { sample } from "../../support/sample.js";
 import { BoardRun } from "./board-run.js";
 import { BOARD_MUTATIONS } from "./mutations.js";
 
 // In 238 a failure is reported under a second lease. In 550 a lease ends while a batch is too large.
 // In 301 an earlier attempt's checkpoint arrives after that of a later one.
 // In 1,211 a task is cancelled while the answer to the claim that won it is under way.
-it.each([1, 2, 3, 4, 5, 6, 7, 8, 238, 301, 550, 1_211])("seed %i keeps every promise", async (seed) => {
+it.each([...sample([1, 2, 3, 4, 5, 6, 7, 8], 1), 238, 301, 550, 1_211])("seed %i keeps every promise", async (seed) => {
   const run = new BoardRun(seed);
   const { broken, calls } = await run.run();
   expect(broken, run.journal.join("\n")).toEqual([]);

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { applyEdit } from "../../simulation/mutations/mutation.js";
+import { sample, sized } from "../../support/sample.js";
 import { runCore } from "./core-run.js";
 import { FamilyRun } from "./family-run.js";
 import { WORKFLOW_MUTATIONS } from "./mutations.js";
@@ -9,26 +10,30 @@ import { PaymentRun } from "./payment-run.js";
 import { SchedulingRun } from "./scheduling-run.js";
 import { WorkflowsRun } from "./workflows-run.js";
 
-it.each([1, 2])("keeps every promise with seed %i", async (seed) => {
+const FAMILY_SEEDS = sized({ sample: 2, whole: 5 });
+const PAYMENT_SEEDS = sized({ sample: 5, whole: 20 });
+const CORE_SEEDS = sized({ sample: 30, whole: 100 });
+
+it.each(sample([1, 2], 1))("keeps every promise with seed %i", async (seed) => {
   expect((await new WorkflowsRun(seed).run()).broken).toBeNull();
 });
 
-it.each([10, 11, 12, 13, 14])("keeps the scheduling rules with seed %i", async (seed) => {
+it.each(sample([10, 11, 12, 13, 14], 2))("keeps the scheduling rules with seed %i", async (seed) => {
   await expect(new SchedulingRun(seed).run()).resolves.toBeUndefined();
 });
 
-it("undoes children before their parent through crashes, with 5 seeds", async () => {
-  for (let seed = 1; seed <= 5; seed += 1)
+it(`undoes children before their parent through crashes, with ${FAMILY_SEEDS} seeds`, async () => {
+  for (let seed = 1; seed <= FAMILY_SEEDS; seed += 1)
     await expect(new FamilyRun(seed).run(), `seed ${seed}`).resolves.toBeUndefined();
 });
 
-it("keeps the customer's balance right through retries, undos and re-runs, with 20 seeds", async () => {
-  for (let seed = 1; seed <= 20; seed += 1)
+it(`keeps the customer's balance right through retries, undos and re-runs, with ${PAYMENT_SEEDS} seeds`, async () => {
+  for (let seed = 1; seed <= PAYMENT_SEEDS; seed += 1)
     await expect(new PaymentRun(seed).run(), `seed ${seed}`).resolves.toBeUndefined();
 });
 
-it("keeps the core's promises with 100 seeds", () => {
-  for (let seed = 700; seed < 800; seed += 1) expect(() => runCore(seed), `seed ${seed}`).not.toThrow();
+it(`keeps the core's promises with ${CORE_SEEDS} seeds`, () => {
+  for (let seed = 700; seed < 700 + CORE_SEEDS; seed += 1) expect(() => runCore(seed), `seed ${seed}`).not.toThrow();
 });
 
 it("says the same of a seed each time", async () => {

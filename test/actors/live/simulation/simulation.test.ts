@@ -2,15 +2,16 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { applyEdit } from "../../../simulation/mutations/mutation.js";
+import { sample } from "../../../support/sample.js";
 import { LiveRun } from "./live-run.js";
 import { LIVE_MUTATIONS } from "./mutations.js";
 import { RoomRun } from "./rooms/room-run.js";
 
-it.each([1, 2, 3, 4, 5, 6])("keeps the promises with seed %i", async (seed) => {
+it.each(sample([1, 2, 3, 4, 5, 6], 1))("keeps the promises with seed %i", async (seed) => {
   expect((await new LiveRun(seed).run()).broken).toEqual([]);
 });
 
-it.each([2, 3, 7, 10])("keeps the promises of rooms with seed %i", async (seed) => {
+it.each(sample([2, 3, 7, 10], 2))("keeps the promises of rooms with seed %i", async (seed) => {
   expect((await new RoomRun(seed).run()).broken).toEqual([]);
 });
 
