@@ -18,6 +18,22 @@ async function outputOf(program: string, ...flags: readonly string[]): Promise<s
   return (await promisify(execFile)(process.execPath, args, { cwd: ROOT })).stdout;
 }
 
+/** The bundler writes each import on one line. Reading those is much faster than `loadedBy`, which bundles again. */
+const STATIC_IMPORT = /^(?:import |(?:import|export) .* from )"([^"]+)"/gm;
+
+/** Returns the packages that an import of `entry` loads at once. */
+function packagesLoadedBy(entry: string): readonly string[] {
+  const files = new Set([posix.normalize(entry)]);
+  const packages: string[] = [];
+  for (const file of files) {
+    for (const [, specifier = ""] of readFileSync(join(ROOT, file), "utf8").matchAll(STATIC_IMPORT)) {
+      if (specifier.startsWith(".")) files.add(posix.join(posix.dirname(file), specifier));
+      else packages.push(specifier);
+    }
+  }
+  return packages;
+}
+
 it("holds no module twice, and no dependency", () => {
   const sources = FILES.flatMap(sourcesOf);
   expect(sources).toContain("src/base/errors.ts");
@@ -35,7 +51,7 @@ it("imports only Node's modules and the packages that it declares", () => {
 
 it("loads an optional package only in the entry point that is made for it", () => {
   const isOptional = (name: string): boolean => name in manifest.peerDependencies;
-  const loading = ENTRIES.filter((entry) => loadedBy(posix.normalize(entry)).some(isOptional));
+  const loading = ENTRIES.filter((entry) => packagesLoadedBy(entry).some(isOptional));
   expect(loading).toEqual(["./dist/src/opentelemetry.js"]);
 });
 
