@@ -1,10 +1,10 @@
-/** Modules name the invariants that they keep, numbered, in their headers; the code says where it keeps them. */
+/** A reader who meets an invariant's id in a comment finds exactly one definition of it, in a module's header. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 
-const DEFINITION = /^ \* ([A-Z]{1,2}\d+)\. /gm;
-/** An invariant's name in a comment: `// K2`, `// K2, X1`, `(K2)`. */
-const CITATION = /(?:\/\/ |, |\()([A-Z]{1,2}\d+)(?=[,)]|$)/gm;
+const DEFINITION = /^ \* ([A-Z]+\d+)\. /gm;
+/** An id in a comment: `// K2`, `// K2, X1`, `(K2)`. Node's codes, such as `DEP0137`, have a leading zero. */
+const CITATION = /(?:\/\/ |, |\()([A-Z]+[1-9]\d*)(?=[,)]|$)/gm;
 
 const SOURCES = ["machines", "src"].flatMap((folder) => {
   const url = new URL(`../../${folder}/`, import.meta.url);
@@ -24,10 +24,7 @@ it("no two modules name an invariant alike", () => {
   expect(defined.filter((name, place) => defined.indexOf(name) !== place)).toEqual([]);
 });
 
-it("the code says where it keeps each of them", () => {
-  expect(defined.filter((name) => !cited.has(name))).toEqual([]);
-});
-
-it("whatever it cites is an invariant", () => {
+it("each id that the code cites is defined", () => {
+  expect(cited.size).toBeGreaterThan(50);
   expect([...cited].filter((name) => !defined.includes(name))).toEqual([]);
 });

@@ -5,10 +5,10 @@
  * A _chain_ is the calls with one correlation id. A call is _nested_ if the peer has a call of its chain with fewer hops.
  * The peer gives it a slot of its own, so it can be sent without credit.
  *
- * CHN1. The peer has no more calls of one depth than the chain has there with fewer hops, unless credit covers them. So a
+ * CCH1. The peer has no more calls of one depth than the chain has there with fewer hops, unless credit covers them. So a
  *      wide fan-out still waits, and the deepest call of a chain can always be sent.
- * CHN2. The calls of one chain and depth are sent in order.
- * CHN3. A call is sent without credit only once. If the peer has no place for it, it still counts for CHN1.
+ * CCH2. The calls of one chain and depth are sent in order.
+ * CCH3. A call is sent without credit only once. If the peer has no place for it, it still counts for CCH1.
  */
 import { LinkedSet } from "../../base/linked-map.js";
 import type { CallEntry, OutgoingCall } from "./call-entry.js";
@@ -72,7 +72,7 @@ export class CallChains {
   }
 
   waits(entry: CallEntry): void {
-    if (this.#rejected.has(entry)) return; // CHN3
+    if (this.#rejected.has(entry)) return; // CCH3
     this.ended(entry);
     // A call that was sent in an earlier session may have begun, so a rejection would prove nothing.
     if (entry.state !== "queued" || hopsOf(entry.call) === 0) return;
@@ -148,7 +148,7 @@ function chainIdOf({ id, content }: OutgoingCall): string {
 
 function firstNested(chain: Chain): CallEntry | undefined {
   for (const [hops, { sent, waiting }] of chain) {
-    if (waiting.size > 0 && sent.size < outerCount(chain, hops)) return waiting.first; // CHN1, CHN2
+    if (waiting.size > 0 && sent.size < outerCount(chain, hops)) return waiting.first; // CCH1, CCH2
   }
   return undefined;
 }
