@@ -106,11 +106,11 @@ export const IN_OWN_PROCESS = files([
   "test/base/time/{batch,long-timers,timing-wheel}.test.ts",
   "test/nats/{connections/half-open,ports}.test.ts",
   "test/nodes/server-handover.test.ts",
-  "test/operations/telemetry/traces.test.ts",
+  "test/operations/{dashboard/withheld-data,telemetry/traces}.test.ts",
   "test/postgres/{connections/connections,untraced}.test.ts",
   "test/processes/{orphans,program-deadlines,separate-children}.test.ts",
   "test/tree/protocol/without-native-part.test.ts",
-  "test/web/gateway/{backoff,frameworks,options}.test.ts",
+  "test/web/gateway/{backoff,frameworks,options,pages,users}.test.ts",
   // These call `ignoreStalls`.
   "test/nats/{path-calls,permissions/permissions,storage/actor-state,storage/jet-stream-log,tasks,workstreams}.test.ts",
   "test/web/gateway/{access,servers}.test.ts",
