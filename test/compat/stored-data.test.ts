@@ -195,9 +195,9 @@ describe.for(Object.entries(ADDITION_FORMATS))("fields without a version in %s",
   });
 });
 
-describe.for(Object.entries(RECOVERY_FORMATS))("%s work", ([sample, format]) => {
+describe.for(Object.entries(RECOVERY_FORMATS))("%s work", ([kind, format]) => {
   test.for(readdirSync(FROZEN_RECOVERIES))("is recovered from the frozen %s", async (name) => {
-    await expect(checkArchive(format, join(FROZEN_RECOVERIES, name, `${sample}.tar.gz`))).resolves.toBeUndefined();
+    await expect(checkArchive(format, join(FROZEN_RECOVERIES, name, `${kind}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 
@@ -262,9 +262,9 @@ describe.for(Object.entries(CHECKPOINT_MARK_FORMATS))("checkpoints with marks in
   });
 });
 
-describe.for(Object.entries(TAKEOVER_FORMATS))("the work of the %s root", ([sample, format]) => {
+describe.for(Object.entries(TAKEOVER_FORMATS))("the work of the %s root", ([kind, format]) => {
   test.for(readdirSync(FROZEN_TAKEOVERS))("continues from the frozen %s", async (name) => {
-    await expect(checkArchive(format, join(FROZEN_TAKEOVERS, name, `${sample}.tar.gz`))).resolves.toBeUndefined();
+    await expect(checkArchive(format, join(FROZEN_TAKEOVERS, name, `${kind}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 
@@ -293,9 +293,9 @@ describe.for(Object.entries(LINK_FORMATS))("linked tasks in %s", ([engine, forma
   });
 });
 
-describe.for(Object.entries(LINK_CHANGE_FORMATS))("%s linked tasks", ([sample, format]) => {
+describe.for(Object.entries(LINK_CHANGE_FORMATS))("%s linked tasks", ([kind, format]) => {
   test.for(readdirSync(FROZEN_LINK_CHANGES))("are recognized in the frozen %s", async (name) => {
-    await expect(checkArchive(format, join(FROZEN_LINK_CHANGES, name, `${sample}.tar.gz`))).resolves.toBeUndefined();
+    await expect(checkArchive(format, join(FROZEN_LINK_CHANGES, name, `${kind}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 

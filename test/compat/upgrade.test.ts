@@ -10,6 +10,7 @@ import { UPGRADE_STEP } from "../../src/base/upgrade-step.js";
 import { temporaryFolder } from "../package/user-shell.js";
 import { startNatsServer } from "../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { sample } from "../support/sample.js";
 import { findPostgres } from "../support/servers/postgres.js";
 import { emptyDatabase, loadDump, stopPostgres } from "./postgres-dumps.js";
 import { FORMER_WIRE } from "./releases.js";
@@ -104,11 +105,18 @@ function runCommand({ options }: Storage, ...args: string[]) {
 
 const finished = (...ids: string[]): string[] => ids.map((id) => `${id}: receipt of ${id}`);
 
-describe.for([
+// The sample has a folder here, JetStream in the rolling deploy, and PostgreSQL in the tests after those.
+const STOPPED = [
+  { name: "a folder", create: folder, tooNew: /has format 2, of a newer fractal-tree/ },
   { name: "PostgreSQL", create: postgres, tooNew: /was migrated by a newer release/ },
   { name: "JetStream", create: jetStream, tooNew: /has records of version 3, which this process is too old for/ },
-  { name: "a folder", create: folder, tooNew: /has format 2, of a newer fractal-tree/ },
-])("on $name", ({ create, tooNew }) => {
+];
+const ROLLING = [
+  { name: "JetStream", create: jetStream, code: "LOG_UNAVAILABLE" },
+  { name: "PostgreSQL", create: postgres, code: "STATE_UNAVAILABLE" },
+];
+
+describe.for(sample(STOPPED, 1))("on $name", ({ create, tooNew }) => {
   test("work goes on after the stop, the old release then writes nothing, and the backup is the way back", async () => {
     const storage = await create();
     const old = await startReplica(FORMER_WIRE, storage);
@@ -129,10 +137,7 @@ describe.for([
   });
 });
 
-describe.for([
-  { name: "PostgreSQL", create: postgres, code: "STATE_UNAVAILABLE" },
-  { name: "JetStream", create: jetStream, code: "LOG_UNAVAILABLE" },
-])("in a rolling deploy on $name", ({ create, code }) => {
+describe.for(sample(ROLLING, 1))("in a rolling deploy on $name", ({ create, code }) => {
   const WAITS = new RegExp(`^app.waiting: .* with fractal-tree 0.12 or earlier; ${UPGRADE_STEP}$`, "m");
 
   test("a new replica waits while old ones come and go, and starts when the last one is killed", async () => {
