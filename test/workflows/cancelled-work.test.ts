@@ -132,10 +132,11 @@ const CANCELLATIONS: readonly { readonly way: string; readonly cancel: Action; r
   },
 ];
 
-describe.each(CANCELLATIONS)("a task that is cancelled $way", ({ cancel, needsInnerRun }) => {
+// These tests mostly wait, because the date moves in real time while a handler runs.
+describe.concurrent.each(CANCELLATIONS)("a task that is cancelled $way", ({ cancel, needsInnerRun }) => {
   const retriers = Object.entries(RETRIERS).filter(([, { hasInnerRun }]) => hasInnerRun ?? needsInnerRun !== true);
 
-  it.each(retriers)("is restarted only by hand, and not by %s", async (_, { start, retryByHand }) => {
+  it.for(retriers)("is restarted only by hand, and not by %s", async ([, { start, retryByHand }], { expect }) => {
     await using shop = await startShop();
     await start(shop);
     await shop.app.pass(1_000);

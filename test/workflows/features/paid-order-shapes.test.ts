@@ -5,6 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { type Executors, type RerunOptions, sequential, type StepDefinition } from "../../../src/workflows.js";
 import { orchestrated } from "../kit.js";
+import { IS_WHOLE, sample } from "../../support/sample.js";
 import { RerunRecording } from "./rerun-recording.js";
 
 const PLACES = ["flat", "child", "grandchild", "mapped child", "child with an undo"] as const;
@@ -116,23 +117,29 @@ function covers(name: string, step: string): boolean {
 
 describe.each(PLACES)("an order that is paid in the place: %s", (place) => {
   const snapshot = `recorded-reruns/${place.replaceAll(" ", "-")}`;
+  // An entry of a snapshot depends on the runs before it, so the sample has all shapes of one place.
+  const hasAll = IS_WHOLE || place === "child";
+  const shapes = hasAll ? [...shapesAt(place)] : sample([...shapesAt(place)], 7);
+  const expectRecorded = async ({ text }: RerunRecording, file: string): Promise<void> => {
+    if (hasAll) await expect(text).toMatchFileSnapshot(file);
+  };
 
   it("is paid exactly once after two re-runs with keepKeys", { timeout: 120_000 }, async () => {
     const stage = { ...(await orchestrated()), recording: new RerunRecording() };
-    for (const shape of shapesAt(place)) {
+    for (const shape of shapes) {
       const expected = { status: "completed", paid: ["card", "voucher"], unlisted: [] };
       expect.soft(await play(stage, shape, { keepKeys: true }, 2), JSON.stringify(shape)).toEqual(expected);
     }
-    await expect(stage.recording.text).toMatchFileSnapshot(`${snapshot}.keep-keys.txt`);
+    await expectRecorded(stage.recording, `${snapshot}.keep-keys.txt`);
   });
 
   it("has each repeated or suppressed effect on its list after a plain re-run", { timeout: 120_000 }, async () => {
     const stage = { ...(await orchestrated()), recording: new RerunRecording() };
-    for (const shape of shapesAt(place))
+    for (const shape of shapes)
       expect
         .soft(await play(stage, shape, {}, 1), JSON.stringify(shape))
         .toMatchObject({ status: "completed", unlisted: [] });
-    await expect(stage.recording.text).toMatchFileSnapshot(`${snapshot}.plain.txt`);
+    await expectRecorded(stage.recording, `${snapshot}.plain.txt`);
   });
 });
 

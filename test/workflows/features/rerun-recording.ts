@@ -1,6 +1,7 @@
 /**
  * Records what re-runs list, send and store, for a file snapshot. A changed key can repeat a payment, and a process of
  * another release may continue the run. So accept a new snapshot only for an intended change of what is stored.
+ * That takes `TEST_WHOLE=1`.
  *
  * An entry begins with a digest of every version of the step records, in the run and its children, with the order of
  * their fields. Each attempt appears as `step@run.token`, where `run` numbers the runs that its key can name.
