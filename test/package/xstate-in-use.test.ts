@@ -10,7 +10,7 @@ import * as modules from "../../src/index.js";
 import { XSTATE_HAS } from "../support/xstate-features.js";
 import { ROOT } from "./user-shell.js";
 
-const wantsOldest = ({ task }: TestContext): boolean => task.file.projectName?.startsWith("oldest XState") === true;
+const wantsOldest = ({ task }: TestContext): boolean => task.file.projectName?.endsWith("oldest XState") === true;
 
 it("a test gets the XState of its project", (test) => {
   expect(createMachine({}) instanceof oldest.StateMachine).toBe(wantsOldest(test));

@@ -7,7 +7,7 @@ import { ROOT, temporaryFolder } from "../package/user-shell.js";
 
 const CONFIG = `import { heldOutputReporter, holdingPool } from ${JSON.stringify(join(ROOT, "test/support/held-output.ts"))};
 export default {
-  test: { reporters: [heldOutputReporter()], projects: [{ test: { globals: true, pool: holdingPool, isolate: false } }] },
+  test: { reporters: [heldOutputReporter()], projects: [{ test: { globals: true, pool: holdingPool } }] },
 };`;
 
 const testFile = (program: string, afterwards = "") => `import { execFileSync } from "node:child_process";

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { createNode, type Node } from "../../src/index.js";
 import { type Here, nodePaths } from "../../src/testing/index.js";
-import { samplePaths } from "./sampled-paths.js";
+import { samplePaths } from "../support/sampled-paths.js";
 
 type Options = Partial<Parameters<typeof createNode>[0]>;
 

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { childProcess, createNode, memoryTransport, type Node, pool } from "../../src/index.js";
 import { type Here, nodePaths, NodeTestError, type NodeTestPath } from "../../src/testing/index.js";
-import { samplePaths } from "./sampled-paths.js";
+import { samplePaths } from "../support/sampled-paths.js";
 
 type Options = Partial<Parameters<typeof createNode>[0]>;
 

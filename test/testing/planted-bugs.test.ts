@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { childProcess, createNode, type Node } from "../../src/index.js";
 import { type Here, nodePaths, type NodeTestOptions } from "../../src/testing/index.js";
-import { samplePaths } from "./sampled-paths.js";
+import { samplePaths } from "../support/sampled-paths.js";
 
 type Options = Partial<Parameters<typeof createNode>[0]>;
 

@@ -24,7 +24,7 @@ export interface JobOptions {
 export const MANAGERS = ["shop", "shop.site"] as const;
 
 /** It leaves no room for jitter, which would make equal builds look different. */
-export const BACKOFF = { baseMs: 200, maxMs: 200 };
+const BACKOFF = { baseMs: 200, maxMs: 200 };
 
 type ManagerEvent = Note | { readonly type: "open" | "done"; readonly job: number };
 

@@ -1,6 +1,6 @@
 /** Samples the paths of `nodePaths` for tests that expect the same of each path. */
 import type { NodeTestPath } from "../../src/testing/index.js";
-import { IS_WHOLE } from "../support/sample.js";
+import { IS_WHOLE } from "./sample.js";
 
 /** Returns paths that together take every step. It prefers the longest, which repeat their setbacks. */
 export function samplePaths(paths: readonly NodeTestPath[]): readonly NodeTestPath[] {
