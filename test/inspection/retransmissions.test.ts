@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { InspectionEvent } from "xstate";
 import { type Node, pool } from "../../src/index.js";
+import { ShownMessages } from "../../src/inspection/view/shown-messages.js";
 import { World } from "../tree/node/kit.js";
 
 const commands = { echo: (input: unknown) => input };
@@ -92,4 +93,13 @@ test("a direct call to a paused member appears once", async () => {
   arrows.length = 0;
   await whilePaused(world, member, "command.run", call);
   expect(arrows).toEqual(direct);
+});
+
+test("a tap knows a copy after any number of messages, and takes a late original for none", () => {
+  const shown = new ShownMessages();
+  const isRepeated = (seq: number) =>
+    shown.of("shop", "shop.a", [{ kind: "command.cancel", seq, commandId: "c" }], "session")[0]?.isRepeated;
+  const numbers = Array.from({ length: 30_000 }, (_, at) => at + 1).filter((seq) => seq !== 7);
+  expect(numbers.filter(isRepeated)).toEqual([]);
+  expect([1, 7, 7, 8, 30_001].map(isRepeated)).toEqual([true, false, true, true, false]);
 });

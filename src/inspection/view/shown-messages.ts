@@ -7,6 +7,7 @@ import type { EventMessage, Message, Part, UnknownMessage } from "../../tree/pro
 import { isLeadingPart, isPart, PartJoiner, withoutParts } from "../../tree/protocol/parts.js";
 import { isEvents } from "../../tree/protocol/post.js";
 import { bootOfSender } from "./message-summary.js";
+import { SeenNumbers } from "./seen-numbers.js";
 
 const REMEMBERED_MAX = 10_000;
 /** The links on which parts are collected at one time. A peer may die between two parts. */
@@ -28,8 +29,8 @@ export class ShownMessages {
   /** By path. Each process of a path numbers its posts from 1. */
   readonly #boots = new Map<string, string>();
   readonly #seenPosts = new Map<string, true>();
-  /** The sequenced messages other than posts, each by its sequence and its number in that. */
-  readonly #seenNumbers = new Map<string, true>();
+  /** By the sender and its sequence. */
+  readonly #seenNumbers = new Map<string, SeenNumbers>();
   /** By link. */
   readonly #joins = new Map<string, Join>();
 
@@ -42,13 +43,12 @@ export class ShownMessages {
   of(from: string, to: string, messages: readonly (Message | UnknownMessage)[], session = ""): readonly ShownMessage[] {
     const shown: ShownMessage[] = [];
     for (const carried of messages) {
+      const isRetransmitted = carried.seq !== 0 && this.#isRetransmitted(from, session, carried.seq);
       const message = isPart(carried) ? this.#join(`${from} ${to}`, carried) : carried;
       if (message === undefined || message.kind === "unknown") continue;
       const boot = message.kind === "ready.announce" || message.kind === "init.open" ? bootOfSender(message) : null;
       if (boot !== null) rememberLatest(this.#boots, from, boot, REMEMBERED_MAX);
-      const isRepeated = isEvents(message)
-        ? this.#isRepeatedPost(from, to, message)
-        : this.#isRetransmitted(from, session, carried.seq);
+      const isRepeated = isEvents(message) ? this.#isRepeatedPost(from, to, message) : isRetransmitted;
       shown.push({ message, isRepeated });
     }
     return shown;
@@ -72,10 +72,14 @@ export class ShownMessages {
   }
 
   #isRetransmitted(from: string, session: string, seq: number): boolean {
-    if (seq === 0) return false;
     // A process has one sequence of broadcasts, and repeats a broadcast in the session of each child that has missed it.
-    const sequence = seq < 0 ? this.#bootOf(from) : session;
-    return wasSeen(this.#seenNumbers, `${from} ${sequence} ${seq}`);
+    const key = seq < 0 ? `${from} broadcasts of ${this.#bootOf(from)}` : `${from} ${session}`;
+    const seen = this.#seenNumbers.get(key) ?? new SeenNumbers();
+    rememberLatest(this.#seenNumbers, key, seen, REMEMBERED_MAX);
+    const number = Math.abs(seq);
+    if (seen.has(number)) return true;
+    seen.add(number);
+    return false;
   }
 
   #isRepeatedPost(from: string, to: string, post: EventMessage): boolean {
@@ -83,7 +87,9 @@ export class ShownMessages {
     if (post.number === 0) return false;
     // In a handover two processes have one path, so the number alone may mislead.
     const key = [from, to, this.#bootOf(from), post.number, post.from, post.path, post.count].join(" ");
-    return wasSeen(this.#seenPosts, key);
+    const isRepeated = this.#seenPosts.has(key);
+    rememberLatest(this.#seenPosts, key, true, REMEMBERED_MAX);
+    return isRepeated;
   }
 
   #bootOf(path: string): string {
@@ -91,11 +97,4 @@ export class ShownMessages {
     rememberLatest(this.#boots, path, boot, REMEMBERED_MAX);
     return boot;
   }
-}
-
-/** Adds the key, and returns whether it was there. */
-function wasSeen(seen: Map<string, true>, key: string): boolean {
-  const isKnown = seen.has(key);
-  rememberLatest(seen, key, true, REMEMBERED_MAX);
-  return isKnown;
 }

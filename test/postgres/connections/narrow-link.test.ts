@@ -4,7 +4,6 @@ import { createMachine } from "xstate";
 import { actorKind, type App, liveKind, startApp } from "../../../src/app.js";
 import { quiet } from "../../actors/live/kit.js";
 import { PATIENCE_MS } from "../../support/patience.js";
-import { sample } from "../../support/sample.js";
 import { findPostgres, startPostgres } from "../../support/servers/postgres.js";
 import { startTcpProxy } from "../../support/servers/tcp-proxy.js";
 
@@ -25,29 +24,26 @@ const BURSTS: [string, Call, Call][] = [
   ["the root", (app, id) => app.store.put(id, text), (app, id) => app.store.get(id, WAIT)],
 ];
 
-it.concurrent.for(sample(BURSTS, 1))(
-  "a burst of calls to %s waits, and is not repeated",
-  async ([, create, read], { expect }) => {
-    await using server = await startPostgres(await findPostgres());
-    await using link = await startTcpProxy(`${server.folder}/.s.PGSQL.5432`);
-    const url = `postgresql://test@127.0.0.1:${link.port}/postgres`;
-    await using holder = await startApp({
-      name: "shop",
-      storage: server.connectionString,
-      actors: [durable],
-      logger: quiet,
-    });
-    await using caller = await startApp({ name: "shop", storage: url, canBeRoot: false, logger: quiet });
-    const ids = Array.from({ length: 250 }, (_, n) => `id-${n}`);
-    await Promise.all(ids.map((id) => create(holder, id)));
+it.concurrent.for(BURSTS)("a burst of calls to %s waits, and is not repeated", async ([, create, read], { expect }) => {
+  await using server = await startPostgres(await findPostgres());
+  await using link = await startTcpProxy(`${server.folder}/.s.PGSQL.5432`);
+  const url = `postgresql://test@127.0.0.1:${link.port}/postgres`;
+  await using holder = await startApp({
+    name: "shop",
+    storage: server.connectionString,
+    actors: [durable],
+    logger: quiet,
+  });
+  await using caller = await startApp({ name: "shop", storage: url, canBeRoot: false, logger: quiet });
+  const ids = Array.from({ length: 250 }, (_, n) => `id-${n}`);
+  await Promise.all(ids.map((id) => create(holder, id)));
 
-    const carried = link.narrow(1_000_000);
-    const answers = await Promise.all(ids.map((id) => read(caller, id)));
-    expect(answers.filter((answer) => JSON.stringify(answer).includes(text)).length).toBe(ids.length);
-    // Base64 adds a third.
-    expect(carried.bytes).toBeLessThan(1.8 * ids.length * text.length);
-  },
-);
+  const carried = link.narrow(1_000_000);
+  const answers = await Promise.all(ids.map((id) => read(caller, id)));
+  expect(answers.filter((answer) => JSON.stringify(answer).includes(text)).length).toBe(ids.length);
+  // Base64 adds a third.
+  expect(carried.bytes).toBeLessThan(1.8 * ids.length * text.length);
+});
 
 it.concurrent("a new root loads a log that takes longer than a statement's timeout", async ({ expect }) => {
   await using server = await startPostgres(await findPostgres());
