@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { globSync } from "tinyglobby";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { sample, sized } from "../support/sample.js";
+import { sized } from "../support/sample.js";
 import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { loadRelease, RECORDED } from "./releases.js";
@@ -119,7 +119,7 @@ describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
   );
 });
 
-test.for(sample(Object.entries(STORED_FORMATS), 3))("%s opens whole as this build stores it", async ([, format]) => {
+test.for(Object.entries(STORED_FORMATS))("%s opens whole as this build stores it", async ([, format]) => {
   await expect(checkOwnData(format)).resolves.toBeUndefined();
 });
 
@@ -320,14 +320,8 @@ describe.for([
     expect(new Set(archives.map(({ name }) => name))).toEqual(new Set(Object.keys(samples)));
   });
 
-  // Where both storages have a sample of one situation, the folder is enough for the gate.
-  const withoutTwins = archives.filter(({ name }) => !name.endsWith("-postgres"));
-
-  test.for(sized({ sample: withoutTwins, whole: archives }))(
-    "$name continues as release $release left it",
-    async ({ name, path }) => {
-      const stored = samples[name] ?? expect.fail("the archive has no check");
-      await expect(checkArchive(stored, path)).resolves.toBeUndefined();
-    },
-  );
+  test.for(archives)("$name continues as release $release left it", async ({ name, path }) => {
+    const stored = samples[name] ?? expect.fail("the archive has no check");
+    await expect(checkArchive(stored, path)).resolves.toBeUndefined();
+  });
 });

@@ -105,7 +105,6 @@ function runCommand({ options }: Storage, ...args: string[]) {
 
 const finished = (...ids: string[]): string[] => ids.map((id) => `${id}: receipt of ${id}`);
 
-// The sample has a folder here, JetStream in the rolling deploy, and PostgreSQL in the tests after those.
 const STOPPED = [
   { name: "a folder", create: folder, tooNew: /has format 2, of a newer fractal-tree/ },
   { name: "PostgreSQL", create: postgres, tooNew: /was migrated by a newer release/ },
@@ -116,7 +115,7 @@ const ROLLING = [
   { name: "PostgreSQL", create: postgres, code: "STATE_UNAVAILABLE" },
 ];
 
-describe.for(sample(STOPPED, 1))("on $name", ({ create, tooNew }) => {
+describe.for(STOPPED)("on $name", ({ create, tooNew }) => {
   test("work goes on after the stop, the old release then writes nothing, and the backup is the way back", async () => {
     const storage = await create();
     const old = await startReplica(FORMER_WIRE, storage);

@@ -113,18 +113,16 @@ describe.each(KINDS)("$name", (kind) => {
     expect(echoes).toEqual(texts);
   });
 
-  test.each(
-    shareOf([
-      ["exit", 1, { kind: "failed", reason: expect.stringContaining("exit code 1") as string, code: "1" }],
-      ["exit", 0, { kind: "normal", reason: "exit code 0" }],
-      ["exit", 75, { kind: "dependencyDown", reason: "exit code 75" }],
-      ["throwLater", undefined, { kind: "failed", reason: "exit code 1: it threw", code: "ODD" }],
-      ["rejectLater", undefined, { kind: "failed", reason: "exit code 1: it rejected" }],
-      ["stop", undefined, { kind: "normal", reason: "stopped" }],
-      ["fail", false, { kind: "failed", reason: "it failed", code: "NO_LICENCE", details: { days: 0 } }],
-      ["fail", true, { kind: "dependencyDown", reason: "it failed" }],
-    ] as const),
-  )("that was told to %s %s is started again, and its end is named", async (name, input, exit) => {
+  test.each([
+    ["exit", 1, { kind: "failed", reason: expect.stringContaining("exit code 1") as string, code: "1" }],
+    ["exit", 0, { kind: "normal", reason: "exit code 0" }],
+    ["exit", 75, { kind: "dependencyDown", reason: "exit code 75" }],
+    ["throwLater", undefined, { kind: "failed", reason: "exit code 1: it threw", code: "ODD" }],
+    ["rejectLater", undefined, { kind: "failed", reason: "exit code 1: it rejected" }],
+    ["stop", undefined, { kind: "normal", reason: "stopped" }],
+    ["fail", false, { kind: "failed", reason: "it failed", code: "NO_LICENCE", details: { days: 0 } }],
+    ["fail", true, { kind: "dependencyDown", reason: "it failed" }],
+  ] as const)("that was told to %s %s is started again, and its end is named", async (name, input, exit) => {
     const { shop, exits } = await supervise(starter());
     const change = shop.until("DEGRADED", { timeoutMs: PATIENCE_MS });
     await shop.tryCommand("orders", name, input, { timeoutMs: PATIENCE_MS });

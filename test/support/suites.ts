@@ -87,7 +87,7 @@ const WITH_PROCESSES = files([
   "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
   "test/app/{children/children-outage,default-log,folders/folder-restart,killed-asks,singletons/singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
-  "test/package/{gate-summary,pino,required-programs,site}.test.ts",
+  "test/package/{pino,required-programs,site}.test.ts",
   "test/private-names/{nats,pg,vitest}.test.ts",
   "test/processes/{executable,interrupted-waits,orphans,program-*,repeated-signals}.test.ts",
   "test/tree/protocol/without-native-part.test.ts",
@@ -111,6 +111,10 @@ export const IN_OWN_PROCESS = files([
   "test/processes/{orphans,program-deadlines,separate-children}.test.ts",
   "test/tree/protocol/without-native-part.test.ts",
   "test/web/gateway/{backoff,frameworks,options,pages,users}.test.ts",
+  // These expect no other warning of the process, and an earlier file's node may still report an outage.
+  "test/operations/dashboard/handler.test.ts",
+  "test/postgres/{distance/start,log,managed/lockout}.test.ts",
+  "test/processes/{executable,program-runs}.test.ts",
   // These call `ignoreStalls`.
   "test/nats/{path-calls,permissions/permissions,storage/actor-state,storage/jet-stream-log,tasks,workstreams}.test.ts",
   "test/web/gateway/{access,servers}.test.ts",

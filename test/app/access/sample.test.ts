@@ -1,4 +1,4 @@
-/** One setting of the table of access rules for each place of a rule. `whole-table.test.ts` runs all of them. */
+/** One setting of the table of access rules for each place of a rule. `whole-table.test.ts` has the others. */
 import { expect, it } from "vitest";
 import { wrongCellsOf } from "./stage.js";
 import { DESK, HOME, nameOf, ROOT, type Setting, SITE } from "./table.js";

@@ -98,16 +98,13 @@ async function startTlsProxy(port: number, target: string, keepsHost: boolean): 
   await session.send("Security.setIgnoreCertificateErrors", { ignore: true });
 }
 
-test.each(sample([true, false], 1))(
-  "an operator works behind a TLS proxy in origins (it keeps Host: %s)",
-  async (keepsHost) => {
-    const port = await freePort();
-    const origin = `https://ops.localhost:${port}`;
-    const board = boardWith({ origins: [origin] });
-    await startTlsProxy(port, await served(board), keepsHost);
-    expect(await operate(board.link(`${origin}/ops`))).toBe("cancelled");
-  },
-);
+test.each([true, false])("an operator works behind a TLS proxy in origins (it keeps Host: %s)", async (keepsHost) => {
+  const port = await freePort();
+  const origin = `https://ops.localhost:${port}`;
+  const board = boardWith({ origins: [origin] });
+  await startTlsProxy(port, await served(board), keepsHost);
+  expect(await operate(board.link(`${origin}/ops`))).toBe("cancelled");
+});
 
 test("behind a TLS proxy that is not in origins, the page or its first action names the option", async () => {
   const board = boardWith();
