@@ -181,8 +181,8 @@ test("a notice of dropped events is no event, and has no payload", async () => {
 
 test("a flood of posts uses the allowance for calls, and hides no other message", async () => {
   const { world, shop, recorded } = await stage();
-  const posts = Array.from({ length: 100 }, (_, at) => post({ number: at + 1 }));
-  const leaving = { kind: "command.line", seq: 1, isRelay: false, isLeaving: true, takenNumber: 0 } as const;
+  const posts = Array.from({ length: 100 }, (_, at) => post({ seq: at + 1, number: at + 1 }));
+  const leaving = { kind: "command.line", seq: 101, isRelay: false, isLeaving: true, takenNumber: 0 } as const;
   runtimeOf(shop).core.tap?.carried("shop", "shop.door", [...posts, leaving]);
   expect(await recorded("shop")).toHaveLength(20);
   const { events } = await world.settle(new Observer(shop).read("sequence", { path: "shop" }));
