@@ -1,4 +1,4 @@
-/** The types that reach a browser from its gateway. `npm run lint` checks them. */
+/** The types that reach a browser from its gateway. `npm run typecheck` checks them. */
 import { useSelector } from "@xstate/react";
 import { expectTypeOf, it } from "vitest";
 import { z } from "zod";
