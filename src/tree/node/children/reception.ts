@@ -7,7 +7,6 @@ import type { Admission } from "./admission.js";
 import type { ChildLink } from "./child-link.js";
 import type { Handovers } from "./handovers.js";
 import type { Offer } from "./offer.js";
-import { Speakers } from "./expected-speakers.js";
 import type { Strangers } from "./strangers.js";
 import { neighboursOf } from "../core/neighbours.js";
 
@@ -27,26 +26,14 @@ export interface ReceptionHost {
 
 export class Reception {
   readonly #host: ReceptionHost;
-  readonly #speakers = new Speakers<ChildLink>();
 
   constructor(host: ReceptionHost) {
     this.#host = host;
   }
 
   hear(carried: Carried, subject: string): void {
-    const link = this.#speakers.expected(subject) ?? this.#speakerOn(subject);
-    this.#receive(decodeCarried(carried, "up"), link?.id ?? this.#host.idOn(subject), link);
-  }
-
-  /** This link is not that of its path any more. */
-  forget(link: ChildLink): void {
-    this.#speakers.forget(link);
-  }
-
-  #speakerOn(subject: string): ChildLink | undefined {
-    const link = this.#host.get(this.#host.idOn(subject));
-    if (link !== undefined) this.#speakers.note(link, subject);
-    return link;
+    const id = this.#host.idOn(subject);
+    this.#receive(decodeCarried(carried, "up"), id, this.#host.get(id));
   }
 
   #receive(decoded: Decoded, id: string, link: ChildLink | undefined): void {
