@@ -4,7 +4,7 @@ import { join, normalize } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { MAIN_TESTS } from "../support/main-tests.js";
-import { files, MAIN, SLOW } from "../support/suites.js";
+import { files, IN_VIRTUAL_TIME, MAIN, SLOW } from "../support/suites.js";
 import { ROOT } from "./user-shell.js";
 
 /** For each first word of a project's name, the files that lead from the workflow to it, each with its command. */
@@ -53,4 +53,10 @@ it("`npm test` has a test of each system", () => {
   const foldersOf = (tests: string[]) => new Set(tests.map((file) => file.split("/")[1]));
   const lacking = [...foldersOf(SLOW)].filter((folder) => !foldersOf(MAIN).has(folder));
   expect(lacking).toEqual(["benchmarks", "chaos", "private-names"]);
+});
+
+it("`npm run test:fast` leaves out the files that import a server", () => {
+  const importsServer = (file: string) =>
+    /servers\/(?:nats-server|postgres)\.js/.test(readFileSync(join(ROOT, file), "utf8"));
+  expect(IN_VIRTUAL_TIME.filter(importsServer)).toEqual([]);
 });

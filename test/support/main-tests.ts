@@ -62,7 +62,7 @@ const BY_SYSTEM: Readonly<Record<string, readonly string[]>> = {
   "the package": [
     "base/*",
     "nodes/health",
-    "package/layers",
+    "package/{layers,suites}",
     "platform/file-urls",
     "compat/{frozen-values,shown-names}",
   ],

@@ -82,10 +82,11 @@ export const ON_OLDEST_XSTATE = without(
   MUTATIONS,
 );
 
-/** Tests that run processes, servers or connections, or replace the process's timers. */
+/** The files in real time: they need a server or the compiled programs, or replace the process's timers. */
 const WITH_PROCESSES = files([
   "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
   "test/app/{children/children-outage,default-log,folders/folder-restart,killed-asks,singletons/singleton-processes}.test.ts",
+  "test/app/{caller-context,erasure}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{pino,required-programs,site}.test.ts",
   "test/private-names/{nats,pg,vitest}.test.ts",
@@ -93,7 +94,7 @@ const WITH_PROCESSES = files([
   "test/tree/protocol/without-native-part.test.ts",
   "test/processes/{last-lines,separate-*}.test.ts",
   "test/nodes/server-handover.test.ts",
-  "test/operations/telemetry/traces.test.ts",
+  "test/operations/{observe/task-counts,telemetry/traces}.test.ts",
   "test/tasks/late-result.test.ts",
   "test/base/time/{batch,long-timers,timing-wheel}.test.ts",
 ]);
