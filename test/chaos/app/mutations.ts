@@ -125,8 +125,6 @@ export async function programsWith({ edits }: Pick<Mutation, "edits">): Promise<
       const file = join(folder, edit.file);
       await writeFile(file, applyEdit(await readFile(file, "utf8"), edit));
     }
-    // The bundler expects the folders that the type check leaves.
-    for (const path of ["machines", "src"]) await mkdir(join(folder, "dist/modules", path), { recursive: true });
     await promisify(execFile)(process.execPath, ["src/build.mjs"], { cwd: folder });
     return await compilePrograms(folder);
   } finally {
