@@ -72,7 +72,7 @@ export function withInterruptions(
 ): readonly Retry[] {
   const others = progress.retries.filter((retry) => retry.serial !== serial);
   const before = retryOf(progress, serial);
-  const hasFailed = before !== undefined && (before.failures > 0 || !before.isStarted);
+  const isKept = before !== undefined && (before.failures > 0 || !before.isStarted || before.hold !== undefined);
   // An entry without failures only carries the marks: its invocation is to run now.
   const blank: Retry = {
     serial,
@@ -81,7 +81,7 @@ export function withInterruptions(
     error: { message: "it was restarted" },
     isStarted: true,
   };
-  const { interruptions: _, ...retry } = hasFailed ? before : blank;
+  const { interruptions: _, ...retry } = isKept ? before : blank;
   if (interruptions !== null && interruptions.hosts.length > 0) return [...others, { ...retry, interruptions }];
-  return hasFailed ? [...others, retry] : others;
+  return isKept ? [...others, retry] : others;
 }

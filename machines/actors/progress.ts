@@ -12,6 +12,15 @@ export interface Retry {
   readonly isStarted: boolean;
   /** Of an invocation that a host has started again. Such an entry may have no failures. */
   readonly interruptions?: Interruptions;
+  /** Of an invocation that a deploy has kept from running. Such an entry may have no failures either. */
+  readonly hold?: Hold;
+}
+
+/** The time for which a deploy has kept an invocation from running. See `holds.ts`. */
+export interface Hold {
+  readonly sinceMs: number;
+  /** Absent until the invocation starts. */
+  readonly untilMs?: number;
 }
 
 /** The runs of an invocation that have not ended in order. See `interruptions.ts`. */

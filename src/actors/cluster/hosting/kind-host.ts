@@ -80,9 +80,14 @@ export class KindHost {
   constructor(options: KindHostOptions) {
     const { kind, store, router, leaseMs } = options;
     this.#options = options;
+    const gate = replicaContextOf(router.runtime.core)?.life.invocations;
+    let servingSinceMs = Math.floor(router.clock.wallNow());
+    if (gate?.isOpen === false) gate.onOpen(() => (servingSinceMs = Math.floor(router.clock.wallNow())));
     this.#invocations = {
       ...invocationHost(kind, router.clock, router.runtime.core),
-      gate: replicaContextOf(router.runtime.core)?.life.invocations,
+      gate,
+      isAlone: () => !this.keeper.membership.others.some(({ phase, isEligible }) => isEligible && phase === "serving"),
+      servingSinceMs: () => servingSinceMs,
       // A host that is still listed has lost the shard without dying.
       hasSurvived: (boot) =>
         hasDeparted(store, boot) || this.keeper.membership.others.some((host) => host.boot === boot),

@@ -27,6 +27,10 @@ export interface InvocationHost extends Marker {
   readonly slots: PromiseSlots | null;
   /** Holds invocations back while a replica starts. Other nodes have none. */
   readonly gate?: WorkGate | undefined;
+  /** Whether no other host of the kind serves. */
+  readonly isAlone?: () => boolean;
+  /** The date at which the host began to run users' work. */
+  readonly servingSinceMs?: () => number;
 }
 
 const isolations = new WeakMap<HostLife, Isolation>();

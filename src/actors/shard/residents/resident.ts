@@ -21,6 +21,7 @@ import type { Handoffs } from "../handoffs/handoffs.js";
 import { logFailedAction } from "../../statechart/failed-actions.js";
 import { Inbox } from "./inbox.js";
 import { withoutOwnMarks, withRestartsMarked } from "../invocations/crash-marks.js";
+import { holdsInvocations, withHolds, withStart } from "../invocations/held-invocations.js";
 import { Invocations } from "../invocations/invocations.js";
 import { bytesOfStep } from "./memory-budget.js";
 import { createsReceiver, markUnchecked } from "../messages/messages.js";
@@ -237,7 +238,8 @@ export class Resident implements StepOwner, Callee {
     if (key !== undefined) this.keys.delete(key);
     if (record && record.handoffs.length > 0)
       for (const handoff of resumedHandoffs(this.#committed, record)) this.#port.handoffs.repeat(this.id, handoff);
-    const wasPaused = Boolean(this.#committed?.pause);
+    const previous = this.#committed;
+    const wasPaused = Boolean(previous?.pause);
     if (record !== undefined) this.#committed = record;
     const current = this.#committed;
     this.stepper.timeline.committed(current);
@@ -265,6 +267,7 @@ export class Resident implements StepOwner, Callee {
     else tracing.step(current, cause, clock.wallNow(), (meta) => this.#runAll(effects, emitted, meta));
     stopwatch?.addActions(clock.now() - beganMs);
     if (record !== undefined) this.#invocations?.follow(record);
+    if (holdsInvocations(this.#context)) this.#beginHolds(previous);
     const isNews = cause !== undefined || record === null || wasPaused !== Boolean(current?.pause);
     if (isNews) this.#port.publish(this.id, current, emitted);
     this.#count(-1, -bytesOfStep(step));
@@ -291,7 +294,9 @@ export class Resident implements StepOwner, Callee {
   stopInvocations(): void {
     if (this.#context.hasEnded) return this.#invocations?.interrupt(this.#committed);
     this.#invocations?.interrupt(this.stepper.head);
-    if (this.#context.windDown.isOver) this.#amend((head) => withoutOwnMarks(this.#context, head));
+    if (!this.#context.windDown.isOver) return;
+    this.#amend((head) => withoutOwnMarks(this.#context, head));
+    this.#beginHolds(this.#committed);
   }
 
   /** Empties the inbox. */
@@ -407,6 +412,17 @@ export class Resident implements StepOwner, Callee {
   #amend(amend: (head: ActorRecord) => ActorRecord): void {
     const { head } = this.stepper;
     if (head !== null && amend(head) !== head) this.stepper.amend({ type: "amend", amend });
+  }
+
+  /** Stores that promises wait for the deploy, and so does any invocation that is new since `previous` and does not run. */
+  #beginHolds(previous: ActorRecord | null): void {
+    const invocations = this.#committed?.invocations ?? [];
+    if (invocations.length === 0 || this.tooNew !== null || this.#context.hasEnded) return;
+    const earlier = new Set(previous?.invocations.map(({ serial }) => serial));
+    const added = invocations.map(({ serial }) => serial).filter((serial) => !earlier.has(serial));
+    const unstarted = added.filter((serial) => this.#invocations?.isRunning(serial) !== true);
+    const serials = [...unstarted, ...(this.#invocations?.waitingPromises ?? [])];
+    this.#amend((head) => withHolds(this.#context, head, serials));
   }
 
   #add(change: Change): void {
@@ -540,6 +556,7 @@ export class Resident implements StepOwner, Callee {
       this.#invocations ??= new Invocations(this.#context, {
         post: (input) => this.post(input),
         complain: (name, thrown) => this.#complain(name, thrown),
+        starting: (serial) => this.#amend((head) => withStart(this.#context, head, serial)),
       });
       this.#invocations.add(effect.spec, this.#committed as ActorRecord, meta);
     }

@@ -23,6 +23,7 @@ import type { OutgoingTask } from "../../kind/enqueue-action.js";
 import type { OutgoingMessage } from "../../kind/messenger.js";
 import { activate, dueAlways, newActor, type Stepped, steppedBy } from "../residents/activation.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
+import { withTimeoutPostponed } from "../invocations/held-invocations.js";
 import { restoreImport } from "./import.js";
 import { enqueueCommand, ENQUEUES } from "../handoffs/handoff-commands.js";
 import type { HandoffResult } from "../handoffs/handoff-port.js";
@@ -204,11 +205,15 @@ export class Stepper {
       const settled = input.type === "report" ? input.serial : undefined;
       return this.#changeOf(base, steppedBy(this.#context, result), result, atMs, cause, settled);
     } catch (thrown) {
-      this.#actor = null; // SP1
-      // The step may have changed a context in place, which running invocations can read.
-      if ((this.#head?.invocations.length ?? 0) > 0) this.#activate();
+      this.#discardStep();
       return toFailure(thrown);
     }
+  }
+
+  #discardStep(): void {
+    this.#actor = null; // SP1
+    // The step may have changed a context in place, which running invocations can read.
+    if ((this.#head?.invocations.length ?? 0) > 0) this.#activate();
   }
 
   deletion(): Change {
@@ -375,7 +380,15 @@ export class Stepper {
     const step: Cause = { source: "timer", event, dueAtMs };
     const change = this.attempt({ type: "timer", serial, eventMs: dueAtMs }, step); // SP2
     if (change instanceof StepFailure) this.#failed({ cause: "timer", serial, name: type, step }, change, undefined);
-    else this.add(change);
+    else this.#addUnlessPostponed(change);
+  }
+
+  /** Only the timer's step shows whether it is the timeout of an invocation that a deploy has held. */
+  #addUnlessPostponed(fired: Change): void {
+    const postponed = withTimeoutPostponed(this.#context, this.#head as ActorRecord, fired.record as ActorRecord);
+    if (postponed === null) return this.add(fired);
+    this.add({ record: postponed });
+    this.#discardStep();
   }
 
   #applyMessage(place: number): void {
