@@ -19,6 +19,8 @@ export interface PoolNode extends NodeParts {
 export interface PostKeeper {
   readonly senders: Map<string, true>;
   lastMember: ChildLink | null;
+  readonly posts: readonly Post[];
+  readonly isPaused: boolean;
   readonly aliased: {
     send(post: Post): Hindrance | undefined;
     misses(post: Post): boolean;

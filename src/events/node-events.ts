@@ -65,6 +65,16 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     return (this.#aliased ??= new AliasedEvents(this.node, passOn));
   }
 
+  /** The posts that wait in this node's lanes. */
+  get posts(): readonly Post[] {
+    return [...this.#lanes.values()].flatMap(({ posts }) => posts);
+  }
+
+  /** Whether a peer has said that it keeps posts which came from this node. */
+  get isPaused(): boolean {
+    return [...this.#lines.values()].flat().some(({ state }) => state.pauses.size > 0);
+  }
+
   // Lines
 
   nextNumber(): number {

@@ -118,6 +118,12 @@ export class Outbox implements LanePort<OwnPost> {
     return outbox;
   }
 
+  /** The posts that wait in the outbox of the node's actors. Undefined if those have never sent an event. */
+  static postsOfActors(runtime: NodeRuntime): readonly Post[] | undefined {
+    const outbox = outboxesOfActors.get(runtime);
+    return outbox && [...outbox.#lanes.values()].flatMap(({ posts }) => posts);
+  }
+
   get isEmpty(): boolean {
     return this.#lanes.size === 0;
   }
