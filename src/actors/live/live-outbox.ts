@@ -15,7 +15,7 @@ import { routerOf } from "../cluster/actors.js";
 import { isTransient } from "../cluster/directory-client.js";
 import type { MachineMessage } from "../kind/messenger.js";
 import { LastMessages } from "./last-messages.js";
-import type { LiveSender } from "./live-senders.js";
+import { followEventToLiveActor, type LiveSender } from "./live-senders.js";
 import { refuseQuestion } from "../../events/refusals.js";
 import { isOnlyOfView } from "../../machine-nodes/events/sending.js";
 import { untilAbandoned } from "./waiting-question.js";
@@ -89,6 +89,7 @@ class LiveOutbox {
     };
     const settled = runDetached(() => untilAbandoned(runtime.core, copy, deliver)).catch(drop);
     this.#inFlight.add(settled);
+    if (sender !== undefined) followEventToLiveActor(runtime.core, sender, settled);
     this.latest.set(target, settled);
     void settled.then(() => this.latest.get(target) === settled && this.latest.delete(target));
   }

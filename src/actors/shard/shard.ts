@@ -250,8 +250,8 @@ export class Shard {
     for (const resident of this.#residents.values()) resident.stopInvocations();
   }
 
-  /** Rejects new calls, commits what was accepted, stops the invocations and releases the claim. */
-  async close(): Promise<void> {
+  /** Rejects new calls, commits what was accepted, stops the invocations and releases the claim once `lastWait` has resolved. */
+  async close(lastWait?: () => Promise<void> | null): Promise<void> {
     if (this.#closed === null) {
       this.#halt("its shard is moving to another host");
       this.#committer.flushTrims();
@@ -259,6 +259,8 @@ export class Shard {
       await this.#residents.whenCaughtUp();
       // The effects of a commit may add steps, which get one more commit.
       for (let round = 0; round < 2 && this.#committer.size > 0; round++) await this.#commitBacklog();
+      const waiting = lastWait?.();
+      if (waiting) await waiting;
       this.#end("closed", "its shard has moved to another host");
     }
     await this.ended;

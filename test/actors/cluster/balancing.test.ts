@@ -12,7 +12,13 @@ const COUNT = 32;
 
 async function chats() {
   const runs: { readonly signal: AbortSignal; readonly resolve: () => void }[] = [];
-  const answer = fromPromise(({ signal }) => new Promise<void>((resolve) => runs.push({ signal, resolve })));
+  const answer = fromPromise(
+    ({ signal }) =>
+      new Promise<void>((resolve, reject) => {
+        runs.push({ signal, resolve });
+        signal.addEventListener("abort", reject);
+      }),
+  );
   const states = { answering: { invoke: { src: answer, onDone: "idle" } }, idle: {} };
   const kind = actorKind("chat", createMachine({ initial: "answering", states }), { finishTimeoutMs: FINISH_MS });
   const cluster = new Cluster();

@@ -34,6 +34,7 @@ import type { ShardEnd } from "../../shard/ports.js";
 import type { Shard } from "../../shard/shard.js";
 import type { KindStore, ShardStore } from "../../state/state.js";
 import { recordDeparture } from "./departures.js";
+import { Leftovers } from "./leftovers.js";
 import { Membership, type MembershipPort } from "./membership.js";
 import { ReleasedClaims } from "./released-claims.js";
 import { ShardSlot } from "./shard-slot.js";
@@ -346,6 +347,7 @@ export class ShardKeeper {
       clock: runtime.core.options.clock,
       start: (claim) => this.#port.start(claim),
       letsPromisesFinish: () => this.#port.letsPromisesFinish(),
+      leftovers: () => new Leftovers({ runtime, store, shard, hasSuccessor: () => this.membership.others.length > 0 }),
       opened: (claim) => {
         openedAtMs = runtime.core.now();
         this.#storage.opened(claim);

@@ -6,6 +6,7 @@ import type { ShardEnd } from "../../shard/ports.js";
 import type { Shard } from "../../shard/shard.js";
 import type { KindStore, ShardStore } from "../../state/state.js";
 import { ShardWatches } from "../watches/shard-watches.js";
+import type { Leftovers } from "./leftovers.js";
 
 export interface ShardSlotPort {
   readonly store: KindStore;
@@ -13,6 +14,8 @@ export interface ShardSlotPort {
   start(claim: ShardStore): Shard;
   /** Whether the shard stays open for its running promises before it closes. */
   letsPromisesFinish(): boolean;
+  /** Called when the shard begins to close. */
+  leftovers(): Leftovers;
   /** The claim has been granted. */
   opened(claim: ShardStore): void;
   /** The claim has been given up. For one that was granted too late to be used, that may be after the slot's end. */
@@ -34,9 +37,12 @@ export class ShardSlot {
   token: number | null = null;
   isClosing = false;
   readonly #unwanted = new AbortController();
+  readonly #shardEnded = new AbortController();
   readonly #port: ShardSlotPort;
   #open: OpenShard | null = null;
   #isFinishing = false;
+  /** The shard is closing, but still takes calls while it waits for its leftovers. */
+  #isLingering = false;
   /** The highest token that has led to a confirmation. */
   #confirmedAfter = 0;
 
@@ -48,6 +54,7 @@ export class ShardSlot {
       if (end !== null) return end;
       const { shard, watches } = this.#open as OpenShard;
       const shardEnd = await shard.ended;
+      this.#shardEnded.abort();
       this.#giveUp();
       watches.close();
       port.released(this.token as number);
@@ -55,9 +62,9 @@ export class ShardSlot {
     });
   }
 
-  /** Null before the claim is granted, and once the shard is closing. */
+  /** Null before the claim is granted, and once the shard takes no more calls. */
   get open(): OpenShard | null {
-    return this.isClosing ? null : this.#open;
+    return this.isClosing && !this.#isLingering ? null : this.#open;
   }
 
   /** Whether the shard stays open only for its invocations. */
@@ -95,7 +102,23 @@ export class ShardSlot {
     if (this.isClosing) return;
     this.#giveUp();
     const open = this.#open;
-    void open?.shard.close().finally(() => open.watches.close());
+    if (open !== null) void this.#closeAfterLeftovers(open.shard).finally(() => open.watches.close());
+  }
+
+  /** The steps that the shard takes during the first wait may send further events, so a second wait follows their commit. */
+  async #closeAfterLeftovers(shard: Shard): Promise<void> {
+    const { signal } = this.#shardEnded;
+    const leftovers = this.#port.leftovers();
+    shard.stopInvocations();
+    const waits = [leftovers.promisesEnded(), leftovers.eventsSent(signal)].filter((wait) => wait !== null);
+    if (waits.length > 0) {
+      this.#isLingering = true;
+      // A successor with the same path has claimed the shard already.
+      shard.confirm();
+      await Promise.race([Promise.all(waits), shard.ended]);
+      this.#isLingering = false;
+    }
+    await shard.close(() => leftovers.eventsSent(signal));
   }
 
   abort(reason: string): void {
@@ -106,6 +129,7 @@ export class ShardSlot {
 
   #giveUp(): void {
     this.isClosing = true;
+    this.#isLingering = false;
     this.#open?.shard.cancelMove();
     this.#unwanted.abort();
   }
