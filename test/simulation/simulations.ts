@@ -24,6 +24,7 @@ import type { Mutation } from "./mutations/mutation.js";
 import { MUTATIONS, runMutation } from "./mutations/run-mutations.js";
 import { ROUTES } from "./routes/simulation.js";
 import { PEAKS } from "./peaks/simulation.js";
+import { UPGRADES } from "./upgrades/simulation.js";
 
 export interface Simulation {
   /** What it simulates, for the usage. */
@@ -86,6 +87,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   workflows: WORKFLOWS,
   actors: ACTORS,
   live: LIVE,
+  upgrades: UPGRADES,
   raft: RAFT,
   clients: CLIENTS,
 };
