@@ -8,7 +8,7 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { type AnyStateMachine, assign, createMachine, fromPromise } from "xstate";
 import type { AppOptions } from "../../../src/app.js";
 import type { Note } from "./books.js";
-import type { Request } from "./program.js";
+import { hasOrders, type Request } from "./program.js";
 import { bookTick, type Process, type Work, work, workUntilAborted } from "./work.js";
 
 const CHECK_MS = 100;
@@ -35,7 +35,12 @@ export function workerOptions(process: Process, kinds: Application): Partial<App
   const { program } = process;
   const { job, step, shipping, review } = declarationsOf(process);
   return {
-    actors: [kinds.account, kinds.ledger, kinds.order, kinds.exporter],
+    actors: [
+      kinds.account,
+      kinds.ledger,
+      ...(hasOrders(program) ? [kinds.order] : []),
+      ...(program.hasExport ? [kinds.exporter] : []),
+    ],
     tasks: {
       ...job.handler(({ input, signal }) => work(process, `the task of ${input.mark}`, input.workMs, signal)),
       tick: ({ meta }) => bookTick(process, Number(new Date(meta?.["scheduledAt"] as string))),

@@ -57,19 +57,21 @@ export class Fleet {
   }
 
   /** Resolves with whether the successor has started. */
-  async #replace(predecessor: Replica, { startsFirst, gapMs }: Replacement): Promise<boolean> {
+  async #replace(predecessor: Replica, { successor, gapMs }: Replacement): Promise<boolean> {
     const { clock } = this.#world;
-    if (startsFirst) {
+    if (successor === "before") {
       if (!(await this.#addSuccessor())) return false;
       await sleep(clock, gapMs);
       await this.#stop(predecessor);
       return true;
     }
-    await this.#stop(predecessor);
+    const stopped = this.#stop(predecessor);
+    if (successor === "after") await stopped;
     await sleep(clock, gapMs);
-    if (await this.#addSuccessor()) return true;
-    this.#serve(await this.#startWorker("none"));
-    return false;
+    const hasStarted = await this.#addSuccessor();
+    if (!hasStarted) this.#serve(await this.#startWorker("none"));
+    await stopped;
+    return hasStarted;
   }
 
   async #addSuccessor(): Promise<boolean> {

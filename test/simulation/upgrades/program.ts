@@ -29,8 +29,8 @@ export interface Request {
 export interface Replacement {
   /** The replica that is the root at that time, or another one. If no old replica fits, any is replaced. */
   readonly replaces: "root" | "other";
-  readonly startsFirst: boolean;
-  /** From the successor's start to the stop, or from the end of the stop to the successor's start. */
+  /** The successor serves `gapMs` before the stop, or it starts `gapMs` after the stop's beginning or end. */
+  readonly successor: "before" | "during" | "after";
   readonly gapMs: number;
 }
 
@@ -76,16 +76,20 @@ export function drawProgram(seed: number): Program {
     raisesVersion: change === "state" || (change !== "none" && change !== "schema" && dice.chance(0.5)),
     movesDesk: dice.chance(0.4),
     hasExport: dice.chance(0.3),
-    cleanUpMs: dice.pick([0, 200, 1_500, 3_000]),
+    cleanUpMs: dice.pick([0, 200, 1_500]),
     tickMs: dice.pick([1_000, 2_000, 5_000]),
-    requests: Array.from({ length: wholeBetween(dice, 40, 100) }, (_, place) => drawRequest(dice, kinds, place)),
+    requests: Array.from({ length: wholeBetween(dice, 20, 70) }, (_, place) => drawRequest(dice, kinds, place)),
     deployAtMs: 500 + Math.round(4_500 * dice.random()),
     replacements: Array.from({ length: dice.pick([2, 2, 3]) }, () => ({
       replaces: dice.pick(["root", "other"]),
-      startsFirst: dice.chance(0.5),
+      successor: dice.pick(["before", "during", "after"]),
       gapMs: dice.durationMs(GAP_MAX_MS),
     })),
   };
+}
+
+export function hasOrders({ requests }: Program): boolean {
+  return requests.some(({ kind }) => kind === "order");
 }
 
 /** A program has only some kinds of request, so that each is frequent enough to meet a stop. */

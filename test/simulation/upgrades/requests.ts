@@ -7,7 +7,7 @@ import { sleep } from "./work.js";
 
 type Handler = (replica: Replica, request: Request, fleet: Fleet) => Promise<unknown>;
 
-const RETRY_MS = 100;
+const LOOK_MS = 100;
 
 const HANDLERS: Readonly<Record<RequestKind, Handler>> = {
   send: (replica, request) => send(replica, request, "add"),
@@ -54,7 +54,7 @@ const HANDLERS: Readonly<Record<RequestKind, Handler>> = {
 export async function makeRequest(fleet: Fleet, request: Request): Promise<void> {
   const isNew = request.kind === "refund" || request.kind === "postRefund";
   const callers = (): Replica[] => fleet.serving.filter(({ change }) => !isNew || change === "event");
-  while (callers().length === 0) await sleep(fleet.web.clock, RETRY_MS);
+  while (callers().length === 0) await sleep(fleet.web.clock, LOOK_MS);
   const replica = callers()[request.caller % callers().length] as Replica;
   replica.books.note(`${replica.name} takes ${request.mark}`);
   answer(replica, request.mark, HANDLERS[request.kind](replica, request, fleet));

@@ -1,6 +1,8 @@
 /** The queue in which PostgreSQL keeps the signals of committed transactions, in memory and beside the store's runs. */
 import type { SqlSession } from "../../../src/base/postgres/session.js";
 import {
+  type Commit,
+  type CommitOutcome,
   SIGNAL_TAKEN,
   type SignalQueue,
   type StateManager,
@@ -35,16 +37,25 @@ export class QueuedSignals {
     const additions: Pick<StateManager, "signals" | "survey" | "commit"> = {
       signals: this.#queueOf(state),
       survey: async (peer, nowMs) => ({ ...(await survey(peer, nowMs)), hasSignals: this.#committed.size > 0 }),
-      commit: async (change) => {
-        const removals = change.writes.flatMap((write) => this.#removals.get(write) ?? []);
-        if (removals.some(({ key, isRequired }) => isRequired && !this.#committed.has(key)))
-          throw Object.assign(new Error("the signal is gone"), { code: SIGNAL_TAKEN });
-        const outcome = await commit({ ...change, writes: change.writes.filter((each) => !this.#removals.has(each)) });
-        if (outcome.type === "committed") for (const { key } of removals) this.#committed.delete(key);
-        return outcome;
-      },
+      commit: (change) => this.#commit(change, commit),
     };
     return Object.assign(state, additions);
+  }
+
+  /** The signals leave the queue before the commit, as if their rows were locked, and return if it fails. */
+  async #commit(change: Commit, commit: StateManager["commit"]): Promise<CommitOutcome> {
+    const removals = change.writes.flatMap((write) => this.#removals.get(write) ?? []);
+    if (removals.some(({ key, isRequired }) => isRequired && !this.#committed.has(key)))
+      return { type: "refused", error: Object.assign(new Error("the signal is gone"), { code: SIGNAL_TAKEN }) };
+    const taken = removals.flatMap(({ key }) => this.#committed.get(key) ?? []);
+    for (const { key } of taken) this.#committed.delete(key);
+    let outcome: CommitOutcome | undefined;
+    try {
+      outcome = await commit({ ...change, writes: change.writes.filter((write) => !this.#removals.has(write)) });
+      return outcome;
+    } finally {
+      if (outcome?.type !== "committed") for (const signal of taken) this.#committed.set(signal.key, signal);
+    }
   }
 
   #queueOf(state: StateManager): SignalQueue {

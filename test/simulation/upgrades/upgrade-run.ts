@@ -17,8 +17,10 @@ export interface UpgradeReport extends SeedReport {
   readonly journal: readonly string[];
 }
 
-/** For the last events, and for the work that follows a deploy, such as filling an index. */
-const REST_MS = 12_000;
+/** For the last events and signals. */
+const REST_MS = 4_000;
+/** How soon after the deploy a new index must find every order. */
+const INDEX_MS = 12_000;
 const ORDERS_MAX_MS = 90_000;
 const RUN_MAX_MS = 400_000;
 
@@ -74,11 +76,12 @@ async function play(fleet: Fleet, program: Program, deploys: boolean): Promise<v
   const deployed = deploys ? sleep(clock, program.deployAtMs).then(() => fleet.deploy()) : null;
   await Promise.all([...made, deployed, sleep(clock, LOAD_MS)]);
   await Promise.all(fleet.serving.flatMap((each) => [...each.requests]));
+  // Those requests may have made the web process wait for results.
   await Promise.all(requests);
   const worker = fleet.serving.at(-1) as Replica;
   const limitMs = clock.now() + ORDERS_MAX_MS;
   while (clock.now() < limitMs && (await hasOpenOrders(worker))) await sleep(clock, 1_000);
-  await sleep(clock, REST_MS);
+  await sleep(clock, program.change === "index" ? INDEX_MS : REST_MS);
   books.note("reading what is stored");
   await bookStored(worker);
 }
