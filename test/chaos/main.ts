@@ -1,4 +1,4 @@
-/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--cloud | --hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
+/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--cloud | --deploys | --hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
 import { inspect, parseArgs } from "node:util";
 import { whyNoHosts } from "../support/servers/hosts.js";
 import { compilePrograms } from "../support/programs.js";
@@ -13,7 +13,7 @@ import { explain, toReport, toText } from "./report.js";
 import { runChaos } from "./run.js";
 import { UsageError } from "./usage-error.js";
 
-const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--cloud | --hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]
+const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--cloud | --deploys | --hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]
 
   --agreement   counts under locks, in a file and in PostgreSQL, instead of a tree under load
   --raft        the same with three processes that keep the log by Raft, instead of JetStream
@@ -23,6 +23,7 @@ const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --depl
   --actors      durable actors on four hosts, in postgres (the default) or jetstream; accounts for every event and timer
   --app         replicas of startApp under faults and an operator; judges the application's promises
   --cloud       with --app: the faults of a managed database and small pods (default: every fifth seed)
+  --deploys     with --app: only rolling deploys, which must lose, repeat, fail and warn of nothing
   --hosts       with --app: drops packets between network namespaces, on postgres, nats or jetstream (default: the seed chooses)
   --faults A,B  with --app: only these kinds of fault, each at least once
   --seeds N     with --app: so many seeds in a row, counting up from --seed
@@ -112,7 +113,7 @@ function parse(args: readonly string[]) {
         judge: { type: "string" },
         raft: { type: "boolean" },
         memory: { type: "boolean" },
-        deploys: { type: "string" },
+        deploys: { type: args.includes("--app") ? "boolean" : "string" },
         direct: { type: "boolean" },
         minutes: { type: "string" },
         seed: { type: "string" },
@@ -128,7 +129,8 @@ function parse(args: readonly string[]) {
       keep = false,
       json = false,
     } = values;
-    if (values.direct === true && values.deploys === undefined) throw new UsageError("--direct needs --deploys");
+    if (values.direct === true && typeof values.deploys !== "string")
+      throw new UsageError("--direct needs --deploys N");
     const { seeds, storage, library, cloud: isCloud, judge: journals } = values;
     const hosts = values.hosts === true ? setUp(positionals) : undefined;
     const faults = values.faults?.split(",");
@@ -137,6 +139,9 @@ function parse(args: readonly string[]) {
       throw new UsageError("--cloud cannot be combined with --hosts or --storage");
     if (values.app !== true && (isCloud ?? hosts ?? faults ?? seeds ?? storage ?? library ?? journals) !== undefined)
       throw new UsageError("--cloud, --hosts, --faults, --seeds, --storage, --library and --judge need --app");
+    const hasOnlyDeploys = values.deploys === true;
+    if (hasOnlyDeploys && ((isCloud ?? hosts) !== undefined || storage === "folder"))
+      throw new UsageError("--deploys cannot be combined with --cloud, --hosts or --storage folder");
     const app = {
       seeds: positive("--seeds", seeds ?? "1"),
       storage: storageKind(storage),
@@ -144,6 +149,7 @@ function parse(args: readonly string[]) {
       journals,
       hosts,
       isCloud,
+      hasOnlyDeploys,
       faults,
     };
     const pace: Pace = fast ? "fast" : "default";
@@ -152,7 +158,7 @@ function parse(args: readonly string[]) {
       actors: values.actors === true ? actorEngine(positionals) : null,
       app: values.app === true ? app : null,
       engine: other ?? (values.agreement === true ? ("jetstream" as const) : null),
-      deploys: values.deploys === undefined ? null : positive("--deploys", values.deploys),
+      deploys: typeof values.deploys === "string" ? positive("--deploys", values.deploys) : null,
       direct: values.direct === true,
       minutes: positive("--minutes", minutes),
       seed: positive("--seed", seed),

@@ -119,7 +119,7 @@ export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Parti
   const { id, plan, journal, purchase } = host;
   const executions = new Executions(id, journal);
   return {
-    ...declareSingleton(journal),
+    ...declareSingleton(journal, plan.hasOnlyDeploys !== true),
     actors: [
       account,
       ledger,

@@ -1,8 +1,8 @@
 /** The faults of the application's chaos run. Each resolves when its cause is over; the run then restarts replicas. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ProcessJournal } from "../process-journal.js";
-import type { Fleet, Victim } from "./fleet.js";
-import { type AppPlan, between, pick, type Random } from "./plan.js";
+import type { Fleet, Placement, Victim } from "./fleet.js";
+import { type AppPlan, between, pick, type Random, type Release, RELEASES, shuffled } from "./plan.js";
 import type { AppEvent } from "./records.js";
 import { Database, type Storage } from "./storage.js";
 import { upgradeBesideTransaction } from "./upgrade.js";
@@ -18,6 +18,9 @@ export interface Target {
 
 export type Faults = Readonly<Record<string, () => Promise<unknown>>>;
 
+/** With the time that a process needs to start, a successor comes within five seconds. */
+const GAP_MAX_MS = 3_000;
+
 export function faultsOf(target: Target): Faults {
   const { fleet, storage, random } = target;
   const endAll = async (signal: NodeJS.Signals): Promise<void> => {
@@ -32,6 +35,28 @@ export function faultsOf(target: Target): Faults {
     blockEventLoop: () => fleet.askAny("block"),
     restartOne: () => fleet.end(fleet.find(pick(random, ["root", "standby"] as const)), "SIGTERM"),
     ...(storage instanceof Database && sharedFaults(target, storage)),
+  };
+}
+
+/** Each deploy replaces every replica, and so also the root, in any order. */
+export function deploysOf({ fleet, random }: Target): Faults {
+  const deploy = async (replace: (old: Placement, release: Release) => Promise<unknown>): Promise<void> => {
+    const release = pick(random, RELEASES);
+    for (const old of shuffled(random, fleet.placements)) await replace(old, release);
+  };
+  return {
+    successorsFirst: () =>
+      deploy(async ({ id, role }, release) => {
+        await fleet.add(role, release);
+        await sleep(between(random, 0, GAP_MAX_MS));
+        await fleet.end(id, "SIGTERM");
+      }),
+    predecessorsFirst: () =>
+      deploy(async ({ id, role }, release) => {
+        await fleet.end(id, "SIGTERM");
+        await sleep(between(random, 0, GAP_MAX_MS));
+        await fleet.add(role, release);
+      }),
   };
 }
 

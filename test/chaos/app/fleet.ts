@@ -32,6 +32,7 @@ const CONTAINER_EVERY = 3;
 /** Where a replica runs. Without test hosts, `host` is empty. */
 export interface Placement {
   readonly id: string;
+  readonly role: Role;
   readonly host: string;
   readonly pid: number;
 }
@@ -60,7 +61,7 @@ export class Fleet implements Disposable {
   }
 
   get placements(): Placement[] {
-    return this.#replicas.map(({ id, host, child }) => ({ id, host, pid: child.pid as number }));
+    return this.#replicas.map(({ id, role, host, child }) => ({ id, role, host, pid: child.pid as number }));
   }
 
   /** Starts the replicas that the plan has and that do not run. Each worker gets any release. */

@@ -13,6 +13,7 @@ import { nothingGivenUpRuns } from "./rules/given-up.js";
 import { healthyReplicasServe } from "./rules/healthy-replicas-serve.js";
 import { hungHandlers } from "./rules/hung-handlers.js";
 import { inTimeCounts } from "./rules/in-time-counts.js";
+import { invisibleDeploys, longestWaitsOf } from "./rules/invisible-deploys.js";
 import { keyKeepsOrder } from "./rules/key-keeps-order.js";
 import { liveActors } from "./rules/live-actors.js";
 import { majorityServes } from "./rules/majority-serves.js";
@@ -42,7 +43,8 @@ const RULES: readonly (readonly [title: string, rule: Rule])[] = [
   ["A task resumes from its checkpoints", checkpoints],
 ];
 
-function rulesOf({ hosts, isCloud = false }: AppPlan): typeof RULES {
+function rulesOf({ hosts, isCloud = false, hasOnlyDeploys = false }: AppPlan): typeof RULES {
+  if (hasOnlyDeploys) return [...RULES, ["A deploy is invisible", invisibleDeploys]];
   if (hosts !== undefined) return [...RULES, ["A majority serves", majorityServes]];
   return isCloud ? [...RULES, ["The healthy replicas serve", healthyReplicasServe]] : RULES;
 }
@@ -65,6 +67,8 @@ export interface Judgement {
   readonly verdicts: readonly Verdict[];
   readonly cuts: readonly CutFigures[];
   readonly service: readonly ServiceFigures[];
+  /** The longest wait of each kind of request, in milliseconds. Empty unless the run has only deploys. */
+  readonly waitsMs: Readonly<Record<string, number>>;
 }
 
 export function judge(records: readonly AppRecord[]): Judgement {
@@ -79,6 +83,7 @@ export function judge(records: readonly AppRecord[]): Judgement {
     calmMs: history.calm.totalMs,
     cuts: figuresOf(history),
     service: serviceFiguresOf(history),
+    waitsMs: history.plan.hasOnlyDeploys === true ? longestWaitsOf(history) : {},
     verdicts: rules.map(([title, rule], place) => ({ promise: place + 1, title, ...summarize([...rule(history)]) })),
   };
 }
@@ -111,7 +116,8 @@ export function unfinishedIn(records: readonly AppRecord[]): number {
 
 /** Returns the promises for which no run has decided a single situation. */
 export function unexercisedIn(judgements: readonly Judgement[]): number[] {
-  const verdicts = judgements.flatMap((judgement) => judgement.verdicts);
+  // Some situations need a fault or hung code, so a run with only deploys must exercise just its own rule.
+  const verdicts = judgements.flatMap((each) => each.verdicts.slice(each.plan.hasOnlyDeploys === true ? -1 : 0));
   const exercised = verdicts.filter((verdict) => Object.keys(verdict.exercised).length > 0);
   const promises = new Set(verdicts.map(({ promise }) => promise));
   return [...promises].filter((promise) => !exercised.some((verdict) => verdict.promise === promise));

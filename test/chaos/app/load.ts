@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { sharedNowMs } from "../records.js";
 import { account, ACTORS, order } from "./application.js";
-import type { Caller } from "./caller.js";
+import { type Caller, codeOf } from "./caller.js";
 import { pick } from "./plan.js";
 import type { Work } from "./records.js";
 
@@ -34,11 +34,11 @@ export async function sendBurst(caller: Caller): Promise<void> {
 }
 
 /** Records, for as long as the process lives, that it runs and that its writes succeed. */
-export async function beat({ app, journal }: Caller, replica: string): Promise<never> {
+export async function beat({ app, plan, journal }: Caller, replica: string): Promise<never> {
   for (; ; await sleep(BEAT_MS)) {
     await app.store.put(`beat-${replica}`, 0).then(
       () => journal.write({ type: "beat" }),
-      () => {},
+      (error: unknown) => plan.hasOnlyDeploys === true && journal.write({ type: "rejected", code: codeOf(error) }),
     );
   }
 }
@@ -75,6 +75,7 @@ async function hold(caller: Caller, forMs: number): Promise<void> {
   // The last look comes after the sleep, so a holder that was frozen always looks again.
   for (const untilMs = sharedNowMs() + forMs; ; await sleep(LOOK_MS)) {
     const sinceMs = sharedNowMs();
+    if (!held.isHeld && caller.plan.hasOnlyDeploys === true) journal.write({ type: "lockLost" });
     if (!held.isHeld) break;
     journal.write({ type: "holding", token, sinceMs });
     if (sinceMs >= untilMs) break;

@@ -18,6 +18,8 @@ export interface AppPlan {
   readonly hosts?: SetUp;
   /** Whether the faults are those of a managed database and small pods. */
   readonly isCloud?: boolean;
+  /** Whether the only faults are rolling deploys. The load then has no work that fails, hangs or outlasts a stop. */
+  readonly hasOnlyDeploys?: boolean;
   /** Whether the replicas get a `pg.Pool` instead of a URL. */
   readonly hasOwnPool?: boolean;
   /** Whether the database's user acts as another role, by `SET ROLE`. */
@@ -80,6 +82,7 @@ export interface PlanOptions {
   readonly hosts?: SetUp | "any" | undefined;
   /** Without it, every fifth seed on PostgreSQL has the faults of the cloud, unless `faults` names some. */
   readonly isCloud?: boolean | undefined;
+  readonly hasOnlyDeploys?: boolean | undefined;
   /** Only these kinds of fault come, each at least once. */
   readonly faults?: readonly string[] | undefined;
 }
@@ -87,6 +90,7 @@ export interface PlanOptions {
 export function planOf(options: PlanOptions, random: Random): AppPlan {
   const plan = planOnOneHost(options, random);
   const { seed, pace, faults } = options;
+  if (options.hasOnlyDeploys === true) return forDeploys(plan, options, random);
   if (options.hosts !== undefined) {
     const hosts = options.hosts === "any" ? (SET_UPS[seed % SET_UPS.length] as SetUp) : options.hosts;
     return { ...forMeasuring(plan, pace), hosts, storage: hosts === "jetstream" ? "jetstream" : "postgres" };
@@ -111,6 +115,21 @@ function forMeasuring(plan: AppPlan, pace: Pace): AppPlan {
     // A full queue or a tiny window would hold back the calls that show whether a replica serves.
     tasks: { ...plan.tasks, tasksMax: 100_000 },
     backlog: { ...plan.backlog, windowSize: 1_000 },
+  };
+}
+
+/** The timeouts and the bounds are wide, as by default, because a full queue rejects tasks and warns. */
+function forDeploys(plan: AppPlan, { storage }: PlanOptions, random: Random): AppPlan {
+  const fleets = FLEETS.filter((roles) => roles.filter((role) => role === "worker").length > 1);
+  return {
+    ...plan,
+    hasOnlyDeploys: true,
+    storage: storage ?? "postgres",
+    roles: pick(random, fleets),
+    failoverMs: Math.max(...FAILOVERS_MS.default),
+    slots: 10,
+    tasks: { ...plan.tasks, tasksMax: 100_000, endedMs: DAY_MS },
+    backlog: { windowSize: 1_000, keysMax: 10_000 },
   };
 }
 

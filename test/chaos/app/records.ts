@@ -136,7 +136,14 @@ type CallerEvent =
   | { readonly type: "operated"; readonly action: Action; readonly target: string; readonly calledMs: number }
   /** A call was rejected with this code. */
   | { readonly type: "rejected"; readonly code: string }
-  | { readonly type: "logged"; readonly event: string; readonly message: string; readonly code?: string }
+  /** A line at `info` has no `level`. */
+  | {
+      readonly type: "logged";
+      readonly event: string;
+      readonly message: string;
+      readonly level?: "warn" | "error";
+      readonly code?: string;
+    }
   | { readonly type: "failed"; readonly what: string };
 
 type HostEvent =
@@ -228,7 +235,7 @@ type NetworkEvent =
       readonly servesSome: boolean;
     }
   | { readonly type: "health"; readonly ready: boolean; readonly why: string }
-  /** The replica has lost a lock that no other replica asks for. */
+  /** The replica has lost a lock that no other replica asks for, or any lock in a run with only deploys. */
   | { readonly type: "lockLost" };
 
 type CloudEvent =

@@ -61,9 +61,15 @@ const { id, plan, release, seed, storage, listenUrl, nats, folder } = JSON.parse
 const journal = new ProcessJournal<AppEvent>(folder, id);
 const host: Host = { id, plan, journal, purchase: purchaseKind(journal), app: () => app };
 
-function log(fields: object, message: string): void {
+function log(fields: object, message: string, level?: "warn" | "error"): void {
   const { event = "", err } = fields as { readonly event?: string; readonly err?: { readonly code?: string } };
-  journal.write({ type: "logged", event, message, ...(err?.code !== undefined && { code: err.code }) });
+  journal.write({
+    type: "logged",
+    event,
+    message,
+    ...(level && { level }),
+    ...(err?.code !== undefined && { code: err.code }),
+  });
 }
 
 const pod = new Pod();
@@ -74,9 +80,14 @@ const app: App = await startApp({
   nats,
   failoverMs: plan.failoverMs,
   // So short that a stop aborts the long handlers.
-  shutdownTimeoutMs: plan.failoverMs,
+  ...(plan.hasOnlyDeploys !== true && { shutdownTimeoutMs: plan.failoverMs }),
   ...(release && hostedBy(host, release)),
-  logger: { debug: () => {}, info: log, warn: log, error: log },
+  logger: {
+    debug: () => {},
+    info: (fields, message) => log(fields, message),
+    warn: (fields, message) => log(fields, message, "warn"),
+    error: (fields, message) => log(fields, message, "error"),
+  },
 });
 const caller = new Caller(host, storage, seededRandom(seed));
 
@@ -88,7 +99,7 @@ const COMMANDS = {
   startLoad: () => {
     startLoad(caller);
     startTaskLoad(caller);
-    startHungLoad(caller);
+    if (plan.hasOnlyDeploys !== true) startHungLoad(caller);
     startPurchaseLoad(caller);
     startLiveLoad(caller, id);
     startCheckpointLoad(caller);

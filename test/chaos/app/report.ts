@@ -9,13 +9,24 @@ import type { ServiceFigures } from "./service-figures.js";
 /** How many violations of each situation are shown. */
 const SHOWN_MAX = 2;
 
-export function toText({ plan, faults, startedMs, lengthMs, calmMs, verdicts, cuts, service }: Judgement): string {
+export function toText({
+  plan,
+  faults,
+  startedMs,
+  lengthMs,
+  calmMs,
+  verdicts,
+  cuts,
+  service,
+  waitsMs,
+}: Judgement): string {
   return [
     `seed ${plan.seed}: ${JSON.stringify(plan)}`,
     `${seconds(lengthMs)} s, of which ${seconds(calmMs)} s were calm; faults: ${faults.join(", ")}`,
     ...verdicts.map(summaryOf),
     ...cuts.map(describeCut),
     ...service.map(describeService),
+    ...(Object.keys(waitsMs).length === 0 ? [] : [describeWaits(waitsMs)]),
     ...verdicts.flatMap(({ promise, violations }) =>
       [...groupBy(violations, ({ situation }) => situation).values()].flatMap((group) =>
         group.slice(0, SHOWN_MAX).map((violation) => describe(promise, violation, group.length, startedMs)),
@@ -38,6 +49,11 @@ function describeCut({ what, count, waitMs, moveMs, locksLost, lagMs }: CutFigur
     `timers late by up to ${seconds(lagMs ?? 0)} s`,
   ];
   return `${count} × ${what}: ${figures.join(", ")}`;
+}
+
+function describeWaits(waitsMs: Judgement["waitsMs"]): string {
+  const waits = Object.entries(waitsMs).map(([request, waitMs]) => `${request} ${seconds(waitMs)}`);
+  return `longest wait of a request ${seconds(Math.max(...Object.values(waitsMs)))} s (${waits.join(", ")})`;
 }
 
 function describeService(figures: ServiceFigures): string {

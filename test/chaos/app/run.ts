@@ -18,7 +18,7 @@ import { UsageError } from "../usage-error.js";
 import { CALM_MS } from "./calm.js";
 import { cloudFaultsOf } from "./cloud-faults.js";
 import { falseEvidenceFaults } from "./false-evidence.js";
-import { type Faults, faultsOf, type Target } from "./faults.js";
+import { deploysOf, type Faults, faultsOf, type Target } from "./faults.js";
 import { Fleet } from "./fleet.js";
 import { unfinishedIn } from "./judge.js";
 import { networkFaultsOf } from "./network-faults.js";
@@ -46,6 +46,7 @@ interface World extends Target, Pick<AppChaosOptions, "programs" | "forMs" | "te
 const EVERY_FAULT_MS = 10 * 60_000;
 /** The share of faults after which the application gets time to work undisturbed. The others pile up. */
 const RESTED = 0.5;
+const RESTED_DEPLOYS = 0.2;
 const OPERATOR_PAUSE_MAX_MS = 4_000;
 const RESUME_MS = 60_000;
 /** Longer than the root waits before it sweeps the checkpoints that a crash has left behind. */
@@ -86,7 +87,8 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
   });
   const target = { plan, fleet, storage, random, journal };
   const faults = chosen(possibleFaults(target, network, forMs), options.faults);
-  const needsAll = options.faults !== undefined || (measuresWaits(plan) && forMs >= EVERY_FAULT_MS);
+  const needsAll =
+    options.faults !== undefined || plan.hasOnlyDeploys === true || (measuresWaits(plan) && forMs >= EVERY_FAULT_MS);
   const world = {
     ...target,
     programs,
@@ -110,6 +112,7 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
 function possibleFaults(target: Target, network: Network | null, forMs: number): Faults {
   if (network !== null) return networkFaultsOf({ ...target, network });
   const { storage, plan } = target;
+  if (plan.hasOnlyDeploys === true) return deploysOf(target);
   if (storage instanceof Database && storage.managed !== null) return cloudFaultsOf(target, storage.managed, forMs);
   const hasWitness = storage instanceof Database && plan.roles.length > 1;
   return { ...faultsOf(target), ...(hasWitness && falseEvidenceFaults(target, storage)) };
@@ -153,7 +156,7 @@ async function injectFaults(world: World): Promise<void> {
     journal.write({ type: "fault", what });
     await restartIfStalled(world, () => inject().then(() => fleet.fill()));
     journal.write({ type: "recovered", what });
-    const rests = random() < RESTED;
+    const rests = random() < (plan.hasOnlyDeploys === true ? RESTED_DEPLOYS : RESTED);
     const isBackupDue = elapsedMs() >= backupAtMs;
     // A measured fault begins only when all replicas serve, so that the wait for service is its own.
     if (rests || isBackupDue || measuresWaits(plan))
@@ -181,7 +184,7 @@ async function restartIfStalled({ fleet, journal, tell }: World, step: () => Pro
 /** The operator does one thing at a time, beside the faults. An action is lost if its replica ends. */
 async function operate({ plan, fleet }: World, signal: AbortSignal): Promise<void> {
   const random = seededRandom(plan.seed + 1);
-  while (!signal.aborted) {
+  while (!signal.aborted && plan.hasOnlyDeploys !== true) {
     const actions = random() < 0.05 ? (["declareSchedule", "removeSchedule"] as const) : ACTIONS;
     await fleet.askAny(pick(random, actions)).catch(() => {});
     await sleep(between(random, 0, OPERATOR_PAUSE_MAX_MS), null, { signal }).catch(() => {});
@@ -197,8 +200,8 @@ async function runApprover({ plan, programs, storage, folder }: World, signal: A
   await once(child, "exit");
 }
 
-async function backUp({ storage, journal, fleet }: World): Promise<void> {
-  if (storage === null) return;
+async function backUp({ plan, storage, journal, fleet }: World): Promise<void> {
+  if (storage === null || plan.hasOnlyDeploys === true) return;
   // Its backup reads several streams, and so must cope with messages that move between them.
   if (storage instanceof JetStream) fleet.askAny("sendBurst").catch(() => {});
   journal.write({ type: "backingUp", how: storage.backupMethod });
@@ -207,8 +210,8 @@ async function backUp({ storage, journal, fleet }: World): Promise<void> {
 }
 
 async function restore(world: World): Promise<void> {
-  const { fleet, storage, journal, tell } = world;
-  if (storage === null) return;
+  const { plan, fleet, storage, journal, tell } = world;
+  if (storage === null || plan.hasOnlyDeploys === true) return;
   tell(`restoring the backup (${storage.backupMethod})`);
   journal.write({ type: "restoring", how: storage.backupMethod });
   await fleet.endAll("SIGKILL");
@@ -239,7 +242,8 @@ async function settle({ plan, fleet, folder, journal }: World): Promise<void> {
   let progress = { count: Infinity, started: 0, atMs: 0 };
   for (; ; await sleep(READ_PAUSE_MS)) {
     const atMs = sharedNowMs();
-    for (const remedy of REMEDIES) await fleet.askAny(remedy);
+    // A deploy must need no remedy.
+    if (plan.hasOnlyDeploys !== true) for (const remedy of REMEDIES) await fleet.askAny(remedy);
     await fleet.askAny("wakeRemaining");
     await fleet.askAny("lookAtSettings");
     const read = { type: "read", stored: (await fleet.askAny("readStored")) as Stored } as const;

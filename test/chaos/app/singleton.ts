@@ -11,13 +11,13 @@ const STOP_MS = 300;
 /** Its first run on each replica crashes after this time, and restarts in place. */
 const CRASH_MS = 10_000;
 
-export function declareSingleton(journal: ProcessJournal<AppEvent>): Pick<AppOptions, "children"> {
+export function declareSingleton(journal: ProcessJournal<AppEvent>, crashes: boolean): Pick<AppOptions, "children"> {
   journal.write({ type: "singletonDeclared" });
   const start: NodeFactory = ({ path, transport, generation, token = 0 }) => {
     const node = createNode({ path, transport });
     const write = (): void => journal.write({ type: "singletonWrote", generation, token });
     const writing = setInterval(write, WRITE_MS);
-    const crash = generation === 1 ? setTimeout(() => node.fail("a bad frame"), CRASH_MS) : undefined;
+    const crash = crashes && generation === 1 ? setTimeout(() => node.fail("a bad frame"), CRASH_MS) : undefined;
     node.onStop("flush", () => sleep(STOP_MS));
     node.on("node.ended", () => {
       clearInterval(writing);

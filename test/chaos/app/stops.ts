@@ -3,7 +3,14 @@ import { overlaps, type Span } from "./calm.js";
 import type { Execution, History, Process } from "./history.js";
 import type { RecordOf } from "./records.js";
 
-const DEPLOYS = new Set(["restartOne", "rollingDeploy", "upgradeBesideTransaction", "rolledBackCanary"]);
+const DEPLOYS = new Set([
+  "restartOne",
+  "rollingDeploy",
+  "upgradeBesideTransaction",
+  "rolledBackCanary",
+  "successorsFirst",
+  "predecessorsFirst",
+]);
 const FREEZES = new Set(["freezeRoot", "freezeStandby", "crashDatabaseWhileFrozen", "blockEventLoop"]);
 /** How the signals of a task and of a step show a stop. */
 const STOP_REASON = /^NodeEndedError|its orchestrator stops$/;

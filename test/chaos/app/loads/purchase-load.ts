@@ -66,7 +66,12 @@ function visitOf(caller: Caller, actor: string, waitsFor: Visit["waitsFor"]): Vi
   const sentMs = sharedNowMs();
   const forMs = between(random, 100, 1_500);
   const failing: Behaviour = { forMs: 50, failsUntilMs: sentMs + between(random, 1_000, 5_000) };
-  const usual = pick<Behaviour>(random, [{ forMs }, { forMs }, { forMs, ignoresSignal: true }, failing]);
+  const usual = pick<Behaviour>(random, [
+    { forMs },
+    { forMs },
+    { forMs, ignoresSignal: true },
+    caller.plan.hasOnlyDeploys === true ? { forMs } : failing,
+  ]);
   const behaviour = random() < 0.05 ? longBehaviour(caller) : usual;
   const limitMs = waitsFor !== "post" && random() < 0.2 ? DAY_MS : between(random, 1_000, 3_500);
   return { id: caller.nextId("visit"), actor, waitsFor, behaviour, limitMs, sentMs };

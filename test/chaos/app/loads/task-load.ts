@@ -17,6 +17,8 @@ const ROLLBACKS = 0.2;
 /** Less than `CALM_MS`, so that each wait that the judge may report has an explanation. */
 const EXPLAIN_AFTER_MS = 2_500;
 const SHORT: Behaviour = { forMs: 20 };
+/** A stop gives work 7.5 s in a replica that has children. */
+const WITHIN_A_STOP_MS = 6_000;
 const REMINDERS_AT_ONCE = 40;
 const CAMPAIGN = { tasks: 50, rare: 3 };
 
@@ -47,7 +49,8 @@ export async function createBlocking(caller: Caller): Promise<void> {
   await createTask(caller, { behaviour: { forMs, blocksUntilMs: sharedNowMs() + 2 * forMs } });
 }
 
-export function longBehaviour({ random, plan: { failoverMs } }: Caller): Behaviour {
+export function longBehaviour({ random, plan: { failoverMs, hasOnlyDeploys = false } }: Caller): Behaviour {
+  if (hasOnlyDeploys) return { forMs: between(random, 2_000, WITHIN_A_STOP_MS) };
   return { forMs: between(random, failoverMs, 4 * failoverMs), ignoresSignal: random() < 0.7 };
 }
 
@@ -55,17 +58,20 @@ function createSingle(caller: Caller): Promise<void> {
   const { random } = caller;
   const forMs = between(random, 0, 600);
   const retry = { maxAttempts: 2, initialDelayMs: 300 };
-  const wanted = pick<Wanted>(random, [
+  const succeeding: Wanted[] = [
     { behaviour: { forMs } },
     { behaviour: { forMs, ignoresSignal: true }, priority: between(random, 0, 9) },
     { behaviour: { forMs }, dueMs: sharedNowMs() + between(random, 200, 5_000) },
+  ];
+  const failing: Wanted[] = [
     { behaviour: { forMs, failsUntilMs: sharedNowMs() + between(random, 0, 3_000) }, options: { retry } },
     {
       behaviour: { forMs, ignoresSignal: true, slowUntilMs: sharedNowMs() + 10_000 },
       timeoutMs: 450,
       options: { retry: { ...retry, initialDelayMs: 0 } },
     },
-  ]);
+  ];
+  const wanted = pick(random, caller.plan.hasOnlyDeploys === true ? succeeding : [...succeeding, ...failing]);
   const inTransaction = sometimesInTransaction(caller, 0.3);
   const openMs = random() < 0.1 ? 3 * caller.plan.failoverMs : between(random, 0, 1_000);
   return createTask(caller, { ...wanted, taskType: pick(random, TASK_TYPES), inTransaction }, openMs);

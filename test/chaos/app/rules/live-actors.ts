@@ -20,6 +20,8 @@ const ENDINGS: ReadonlySet<string> = new Set([
   "rollingDeploy",
   "upgradeBesideTransaction",
   "rolledBackCanary",
+  "successorsFirst",
+  "predecessorsFirst",
 ]);
 
 interface Start {

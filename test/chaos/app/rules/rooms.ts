@@ -8,7 +8,7 @@ import { broken, type Finding, held, undecided } from "../finding.js";
 import { type History, indexBy } from "../history.js";
 import type { RecordOf } from "../records.js";
 
-interface Member {
+export interface Member {
   readonly joined: RecordOf<"roomJoined">;
   /** It was a member at least until `leavingMs`, and at most until `leftMs`. */
   readonly leavingMs: number;
@@ -26,7 +26,7 @@ export function* rooms(history: History): Iterable<Finding> {
   }
 }
 
-function membersOf(history: History): Member[] {
+export function membersOf(history: History): Member[] {
   const leavings = indexBy(history.of("roomLeaving"), ({ guest }) => guest);
   const leaves = indexBy(history.of("roomLeft"), ({ guest }) => guest);
   const received = groupBy(history.of("roomReceived"), ({ guest }) => guest);
