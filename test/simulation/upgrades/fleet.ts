@@ -49,7 +49,7 @@ export class Fleet {
     const old = new Set(this.serving.slice(1));
     for (const replacement of program.replacements) {
       const fitting = [...old].find(({ app }) => app.isRoot === (replacement.replaces === "root"));
-      const predecessor = fitting ?? ([...old][0] as Replica);
+      const predecessor = (fitting ?? [...old][0]) as Replica;
       old.delete(predecessor);
       if (!(await this.#replace(predecessor, replacement))) return;
     }

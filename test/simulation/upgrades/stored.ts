@@ -19,7 +19,7 @@ export async function bookStored(replica: Replica): Promise<void> {
 
 async function bookAccount({ app, kinds, books, change, program }: Replica, id: string): Promise<void> {
   const view = await app.actors.of(kinds.account).get(id);
-  const { marks, ...fields } = view?.context as { marks: string[] };
+  const { marks = [], ...fields } = (view?.context ?? {}) as { marks?: string[] };
   for (const mark of marks) books.count("events-once", `${mark} at its account`);
   for (const [field, value] of Object.entries(fields)) books.set("same-meaning", `the ${field} of ${id}`, value);
   if (change !== "index" || !hasOrders(program)) return;
