@@ -5,7 +5,7 @@
  * LD1. A key has one entry. A start that follows a registered one wins; otherwise the wall time decides, then the path.
  * LD2. The loser's replica is told until it answers, and the winner's receipt waits a while for that.
  * LD3. Only the replica that holds an entry can remove it.
- * LD4. The list is complete when each expected replica has reported all, has no live actors, or has stayed silent.
+ * LD4. The list is complete when each expected replica has reported all, has no live actors, has ended, or has stayed silent.
  * LD5. Actors start during an outage too. So after one, the list is incomplete until each replica has reported afresh.
  * LD6. A site with rooms is told when a replica begins to use rooms, because a rule may keep the replica from calling it.
  */
@@ -113,10 +113,16 @@ class LiveDirectory implements ListedReplicaPort {
   #expect(expected: ExpectedReplicas): void {
     const leftMs = expected.sinceMs + rebuildMsOf(this.core) - this.core.now();
     this.#incompleteUntilMs = -Infinity;
+    const { transport } = this.core.options;
     for (const path of expected.paths) {
       if (this.#replicas.has(path) || deathEvidenceOf(this.core)?.verdictOn(path)?.evidence === "exited") continue;
       const replica = new ListedReplica(this, path, null, Math.max(1, leftMs));
       this.#replicas.set(path, replica);
+      // In a rolling deploy, the next replica often stops before it has reported to this root.
+      replica.endNotices = transport.subscribe(endSubject(transport, path), (payload) => {
+        const notice = decodeEndNotice(payload);
+        if (notice !== null && notice.speaker !== "silence") this.lost(replica);
+      });
       replica.check();
     }
   }
