@@ -23,6 +23,8 @@ import { findings } from "../support/findings.js";
 type Options = Omit<AppOptions, "name" | "storage">;
 
 const HOUR_MS = 3_600_000;
+/** A disagreement becomes a warning when it has lasted ten minutes. */
+const DEPLOY_MS = 601_000;
 
 let clock: SimulatedClock;
 let log: Log;
@@ -137,6 +139,7 @@ describe("the limits of the root", () => {
     await start();
     const worker = await start({ failoverMs: 60_000 });
     expect((await clientOf(worker.node).lease()).leaseMs).toBe(60_000);
+    await clock.advance(DEPLOY_MS);
     expect(warnings).toMatchObject([{ event: "app.settingsDiffer", setting: "failoverMs (for moving actors)" }]);
   });
 });
@@ -274,6 +277,8 @@ it("names each disagreement and the value that applies, in the log and for docto
     `parts.services.ignoreBacklog: true in ${one}, but none in ${two}; true applies, because the root uses its own`,
     `schedules.purge: version 2 (task purge every 2 days) in ${two}, but version 1 (task purge every 1 day) in ${one}; version 2 (task purge every 2 days) applies, because its replica started last`,
   ].map((text) => `running replicas disagree on ${text}`);
+  expect(warnings).toEqual([]);
+  await clock.advance(DEPLOY_MS);
   expect(warnings).toMatchObject(messages.map((message) => ({ event: "app.settingsDiffer", message })));
   expect(await settled(findings(older.node, "settings"))).toMatchObject([
     ...messages.map((found) => ({ status: "warn", found })),

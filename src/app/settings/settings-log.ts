@@ -8,6 +8,9 @@ import { settingsHealth } from "../../coordination/client/job-health.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { usesSetting } from "./setting-values.js";
 
+/** How long a rolling deploy may take, in milliseconds. */
+const DEPLOY_MS = 600_000;
+
 export class SettingsLog {
   readonly #node: Node;
   readonly #options: ResolvedAppOptions;
@@ -18,14 +21,26 @@ export class SettingsLog {
     this.#options = options;
   }
 
-  /** Warns of each disagreement. */
+  /** Logs each disagreement. A rolling deploy has some, so only those that outlast it are warnings. */
   async report(): Promise<void> {
+    if ((await this.#logDisagreements("info")) === 0) return;
+    const { clock } = this.#options;
+    const warn = (): void => void this.#logDisagreements("warn").catch(() => {});
+    const timer = clock.setTimeout(warn, DEPLOY_MS);
+    void this.#node.ended.then(() => clock.clearTimeout(timer));
+  }
+
+  /** Resolves with their number. */
+  async #logDisagreements(level: "info" | "warn"): Promise<number> {
     const { name: app, logger } = this.#options;
     const { disagreements = [] } = (await settingsHealth(this.#node)) ?? {};
     for (const disagreement of disagreements) {
       const { setting, given, winner } = disagreement;
-      logger.warn({ event: "app.settingsDiffer", app, setting, given, winner }, describeDisagreement(disagreement));
+      const text = describeDisagreement(disagreement);
+      if (level === "info") logger.info({ event: "app.settingsDiffer", app, setting, given, winner }, text);
+      else logger.warn({ event: "app.settingsDiffer", app, setting, given, winner }, text);
     }
+    return disagreements.length;
   }
 
   changed(before: SettingValues, after: SettingValues): void {

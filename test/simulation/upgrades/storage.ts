@@ -20,7 +20,7 @@ export class Storage {
   /** Null if the actors are in the log. */
   readonly #tables: ActorState | null;
 
-  constructor(api: Library, { clock }: SimulatedWorld, { storage, commitMs }: Program) {
+  constructor(api: Library, { clock }: SimulatedWorld, { storage, commitMs }: Pick<Program, "storage" | "commitMs">) {
     this.#api = api;
     this.#logs = new SlowStorage(api.memoryLog({ clock }));
     this.#logs.commitMs = commitMs;

@@ -1,0 +1,92 @@
+/** What the replicas that go on see of a deploy, in virtual time. `test/simulation/upgrades` draws whole programs. */
+import { beforeEach, expect, it } from "vitest";
+import { createMachine, fromPromise } from "xstate";
+import { actorKind, type App, type AppOptions, liveKind } from "../../src/app.js";
+import { SimulatedWorld } from "../../src/testing/index.js";
+import { SOURCES } from "../simulation/upgrades/library.js";
+import { Storage } from "../simulation/upgrades/storage.js";
+import { sleep } from "../simulation/upgrades/work.js";
+import { recorder, type Warning } from "./shop.js";
+
+let world: SimulatedWorld;
+let storage: Storage;
+let logger: ReturnType<typeof recorder>["logger"];
+let warnings: readonly Warning[];
+
+beforeEach(() => {
+  world = new SimulatedWorld({ seed: 1 });
+  storage = new Storage(SOURCES, world, { storage: "tables", commitMs: 20 });
+  ({ logger, warnings } = recorder());
+});
+
+async function settled<Value>(promise: Promise<Value>): Promise<Value> {
+  let isSettled = false;
+  const note = (): void => void (isSettled = true);
+  promise.then(note, note);
+  expect(await world.until(() => isSettled, { withinMs: 120_000 })).toBe(true);
+  return promise;
+}
+
+function start(name: string, options: Partial<AppOptions> = {}): Promise<App> {
+  return settled(storage.startApp(world.network.host(name), { ...options, logger }));
+}
+
+function busyWith(promise: () => Promise<unknown>): ReturnType<typeof actorKind> {
+  return actorKind("busy", createMachine({ invoke: { src: fromPromise(promise) } }));
+}
+
+it("a replica whose stop waits for a promise leaves new tasks to the others", async () => {
+  const ranIn: string[] = [];
+  const tasksOf = (name: string): NonNullable<AppOptions["tasks"]> => ({ job: () => void ranIn.push(name) });
+  const busy = busyWith(() => sleep(world.clock, 6_000));
+  const staying = await start("staying", { tasks: tasksOf("staying") });
+  const leaving = await start("leaving", { tasks: tasksOf("leaving"), actors: [busy] });
+  await settled(leaving.actors.of(busy).create("one"));
+  const stopped = leaving.stop();
+  await world.run(1_000);
+  const created = await settled(Promise.all(Array.from({ length: 6 }, () => staying.tasks.create({ type: "job" }))));
+  await settled(Promise.all([...created.map(({ result }) => result), stopped]));
+  expect(ranIn).toEqual(created.map(() => "staying"));
+});
+
+it("the only worker of a type still runs the task that a promise awaits during the stop", async () => {
+  let result: unknown;
+  const busy = busyWith(async () => {
+    await sleep(world.clock, 2_000);
+    result = await (await leaving.tasks.create({ type: "job" })).result;
+  });
+  await start("staying", { tasks: { other: () => {} } });
+  const leaving: App = await start("leaving", { tasks: { job: () => "done" }, actors: [busy] });
+  await settled(leaving.actors.of(busy).create("one"));
+  await settled(leaving.stop());
+  expect(result).toBe("done");
+});
+
+it.each([0, 40, 80, 120, 300])(
+  "a new root does not wait for the live actors of a replica that stops %i ms after the old root",
+  async (afterMs) => {
+    const device = liveKind("device", createMachine({}));
+    const root = await start("root");
+    const staying = await start("staying");
+    const leaving = await start("leaving", { canBeRoot: false });
+    await settled(Promise.all([staying, leaving].map((app, place) => app.live.of(device).start(`d${place}`))));
+    await settled(root.stop());
+    await world.run(afterMs);
+    await settled(leaving.stop());
+    const calledMs = world.clock.now();
+    expect(await settled(staying.live.of(device).get("d1"))).toBeNull();
+    expect(world.clock.now() - calledMs).toBeLessThan(1_000);
+  },
+);
+
+it("a deploy that changes a schedule logs no warning", async () => {
+  const ticking = (everyMs: number): Partial<AppOptions> => ({
+    tasks: { tick: () => {} },
+    schedules: { tick: { everyMs, task: { type: "tick" } } },
+  });
+  const old = await start("old", ticking(3_600_000));
+  await start("new", ticking(7_200_000));
+  await settled(old.stop());
+  await world.run(11 * 60_000);
+  expect(warnings).toEqual([]);
+});
