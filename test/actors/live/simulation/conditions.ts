@@ -29,6 +29,19 @@ export class Conditions {
     return this.faultsIn(fromMs, toMs).length === 0;
   }
 
+  /** Whether nothing but graceful stops had effects in that time. Those may delay work, but excuse no loss. */
+  hasOnlyStops(fromMs: number, toMs: number): boolean {
+    return this.faultsIn(fromMs, toMs).every(({ kind }) => kind === "stop");
+  }
+
+  /** Whether it has stopped gracefully, and no other fault has hindered it. */
+  hasStoppedInOrder(replica: string): boolean {
+    return this.#faults.some(
+      ([{ kind, replicas, fromMs, toMs }]) =>
+        kind === "stop" && replicas.includes(replica) && this.hasOnlyStops(fromMs, toMs),
+    );
+  }
+
   /** Returns the faults that may have had effects in that time. */
   faultsIn(fromMs: number, toMs: number): Fault[] {
     return this.#faults.flatMap(([fault, settledMs]) => (fault.fromMs <= toMs && fromMs < settledMs ? fault : []));

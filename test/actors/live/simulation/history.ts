@@ -28,7 +28,7 @@ export type Invariant =
   | "at-most-once"
   /** A crash is logged with its stack, stops the invocations, and ends or restarts only that actor. */
   | "contained-crash"
-  /** Messages of `sendToActor` arrive once and in order. They are lost only with their replica. */
+  /** Messages of `sendToActor` arrive once and in order. A graceful stop of their replica loses none. */
   | "messages"
   /** A member gets a broadcast at most once, in the order of the sending replica. */
   | "room-order"
@@ -97,6 +97,9 @@ export type Answer =
   | { readonly type: "rows"; readonly rows: readonly Row[] }
   | { readonly type: "total"; readonly total: number }
   | { readonly type: "error"; readonly code: string; readonly outcome: unknown };
+
+/** The `timeoutMs` of an impatient call. A change of the root may take longer. */
+export const SHORT_WAIT_MS = 1_500;
 
 export interface Call {
   /** Also names its event. */

@@ -1,6 +1,6 @@
 /** Judges a finished run by the seven promises of live actors. It knows only the public API and the injected faults. */
 import { Conditions } from "./conditions.js";
-import { type Call, describe, type History, nameOf, type Start, type Watch } from "./history.js";
+import { type Call, describe, type History, nameOf, SHORT_WAIT_MS, type Start, type Watch } from "./history.js";
 
 /** `start` gives up waiting for its registration after this long. */
 const START_WAIT_MS = 3_000;
@@ -145,12 +145,13 @@ export class Rules {
     const sent = start.notes.filter((number) => !others.some(({ notes }) => notes.includes(number)));
     const received = this.#history.notes.filter((number) => sent.includes(number));
     const hasSurvived = this.#when.runs(start.replica, this.#endMs, this.#endMs);
-    const expected = hasSurvived ? sent : sent.filter((number) => received.includes(number));
+    const mustArrive = hasSurvived || this.#when.hasStoppedInOrder(start.replica);
+    const expected = mustArrive ? sent : sent.filter((number) => received.includes(number));
     if (received.join() !== expected.join())
       this.#history.breaks("messages", `${nameOf(start)} sent [${sent.join()}], and [${received.join()}] arrived`);
   }
 
-  /** A call within one replica needs nothing else. Any other must succeed promptly while all is calm. */
+  /** A call within one replica needs nothing else. Any other must succeed: promptly while all is calm, and in the end during a stop. */
   #checkAnswered(call: Call): void {
     const { id, replica, calledMs, answeredMs, answer } = call;
     const near = this.#runningIn(id, calledMs - BACKOFF_MS, calledMs + PROMPT_MS);
@@ -165,6 +166,10 @@ export class Rules {
       if (answeredMs <= calledMs + PROMPT_MS && (answer?.type !== "error" || answer.code === "ACTOR_NOT_FOUND")) return;
       const invariant = this.#runningIn(id, calledMs, calledMs).length > 0 ? "found" : "gone";
       this.#history.breaks(invariant, `while all was calm, ${describe(call)} at ${answeredMs} ms`);
+    } else if (this.#when.hasOnlyStops(calledMs, answeredMs) && this.#when.runs(replica, calledMs, answeredMs)) {
+      const isImpatient = Math.abs(answeredMs - calledMs - SHORT_WAIT_MS) <= LOCAL_MS;
+      if (answer?.type === "error" && answer.code === "ACTOR_UNAVAILABLE" && !isImpatient)
+        this.#history.breaks("found", `during a graceful stop, ${describe(call)} at ${answeredMs} ms`);
     }
   }
 

@@ -2,7 +2,7 @@
 import type { LiveHandle, LiveView } from "../../../../src/app.js";
 import { codeOf, propertyOf } from "../../../../src/base/mishaps.js";
 import type { Fleet, Member, Stage } from "./fleet.js";
-import { type Answer, type Call, describe, nameOf, type Start, type Watch } from "./history.js";
+import { SHORT_WAIT_MS, type Answer, type Call, describe, nameOf, type Start, type Watch } from "./history.js";
 import { DESK } from "./machines.js";
 
 const ACTS = { start: 5, storm: 1, send: 6, get: 5, until: 1, here: 2, arm: 1, end: 2, crash: 1, list: 2, desk: 2 };
@@ -74,7 +74,7 @@ export class Workload {
   #perform(act: string, member: Member, id: string): void {
     const { dice, history, kinds } = this.#stage;
     const { connections } = member;
-    const wait = { timeoutMs: dice.pick([1_500, 4 * history.setup.failoverMs]) };
+    const wait = { timeoutMs: dice.pick([SHORT_WAIT_MS, 4 * history.setup.failoverMs]) };
     const send = (type: string) => (number: number) => connections.send(id, { type, number }, wait).then(answerOf);
     switch (act) {
       case "start":
