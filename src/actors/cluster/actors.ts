@@ -11,6 +11,7 @@ import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { known, list, positiveInteger, record } from "../../base/option-checks.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { type ActorKind, assertKindName, checkKind } from "../kind/actor-kind.js";
+import { declaredEventsOf } from "../kind/declared-events.js";
 import type { DryRunReport } from "../kind/views.js";
 import { checkId } from "../shard/checks.js";
 import { dryRun, versionWarnings } from "../shard/dry-run.js";
@@ -59,6 +60,11 @@ export function actorsAs(proxy: Endpoint, caller: string, closed: AbortSignal): 
 
 export function routerOf(node: Endpoint, kind: string): Router {
   return ActorsOfNode.routerOf(node, kind);
+}
+
+/** Announces the kinds that a node is about to host, so that its earlier events do not reach an older machine. */
+export function expectHosts(node: Endpoint, kinds: readonly ActorKind[]): void {
+  for (const kind of kinds) routerOf(node, kind.name).unlistedEvents = declaredEventsOf(kind);
 }
 
 export const deliverChunks: ChunkDelivery = (node, kind, batch, signal) =>

@@ -1,5 +1,6 @@
 /** Turns a caller's request into a step, whose `done` answers the caller. */
 import { ActorError, type ActorErrorCode } from "../../base/errors.js";
+import { shortened } from "../../base/mishaps.js";
 import { toFailure } from "../statechart/durable-actor.js";
 import { StepFailure } from "../statechart/step-failure.js";
 import type { Creation } from "../kind/create-option.js";
@@ -9,6 +10,7 @@ import { readStorage, type ShardContext, wholeNowMs } from "./context.js";
 import { reportOnDemand } from "./steps/crash-report.js";
 import { deletionKey } from "./steps/deletion-key.js";
 import { wasHandled } from "./steps/recent-events.js";
+import { isUnknownAndIgnored } from "./steps/ignored-events.js";
 import type { ActorRecord } from "./steps/record.js";
 import type { Stepper } from "./steps/stepper.js";
 import type { Call, Cause, Change } from "./steps/steps.js";
@@ -40,6 +42,8 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const record = change.record === undefined ? stepper.head : change.record;
   const isNew = change.record !== undefined;
   const { cause, effects, messages, deadLetters, refusals, isHandled, done: afterChange } = change;
+  // A later version of the machine may take a repeat of the event.
+  const isKeyLeftUnused = key !== undefined && isUnknownAndIgnored(context.kind, stepper.head, change);
   const done = (): void => {
     afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
@@ -47,9 +51,10 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     else if (call.type === "delete") void answerUnapplied(context, callee.id, call, key as string, record !== null);
     else if (record === null && call.type === "get") call.resolve(null);
     else if (record === null) call.reject(missing(context.kind.name, callee.id, call));
+    else if (isKeyLeftUnused) void answerIgnored(context, callee, call, answerOf(context, call, record, change));
     else call.resolve(answerOf(context, call, record, change));
   };
-  const isKept = !isDuplicate && (isNew || call.type !== "delete");
+  const isKept = !isDuplicate && !isKeyLeftUnused && (isNew || call.type !== "delete");
   if (key !== undefined && isKept) keys.add(key);
   stepper.add({
     input: call,
@@ -195,18 +200,29 @@ function answerOf(context: ShardContext, call: Call, record: ActorRecord, change
   return Object.assign(view, isHandled === undefined ? { isDuplicate } : { isDuplicate, isHandled });
 }
 
-/** An event that fails now may have been applied earlier under the same key. Its caller then gets a duplicate's answer. */
 async function fail(context: ShardContext, callee: Callee, call: Call, error: ActorError): Promise<void> {
-  const { key } = call;
-  if (key !== undefined) {
-    const loaded = await readStorage(context, () => context.store.load([], [{ id: callee.id, key }]));
-    if (loaded === null)
-      return call.reject(unavailable(context.kind.name, callee.id, "its shard has ended", "notStarted"));
-    call.isDuplicate = loaded.keys.length > 0;
-    if (call.isDuplicate) return callee.retake(call);
-  }
+  if (call.key !== undefined && !(await hasUnusedKey(context, callee, call, call.key))) return;
   if (error.code !== "ACTOR_UNAVAILABLE") context.observer.count?.("failure");
   call.reject(error);
+}
+
+async function answerIgnored(context: ShardContext, callee: Callee, call: Call, answer: ActorView): Promise<void> {
+  if (await hasUnusedKey(context, callee, call, call.key as string)) call.resolve(answer);
+}
+
+/**
+ * Looks up the key of a call whose commit has not checked it. If this resolves with false, the call gets its outcome from
+ * here: an event that was applied earlier under the same key gets a duplicate's answer.
+ */
+async function hasUnusedKey(context: ShardContext, callee: Callee, call: Call, key: string): Promise<boolean> {
+  const loaded = await readStorage(context, () => context.store.load([], [{ id: callee.id, key }]));
+  if (loaded === null) {
+    call.reject(unavailable(context.kind.name, callee.id, "its shard has ended", "notStarted"));
+    return false;
+  }
+  call.isDuplicate = loaded.keys.length > 0;
+  if (call.isDuplicate) callee.retake(call);
+  return !call.isDuplicate;
 }
 
 /** A call other than `explain` comes here only with a used key, so it was applied before its actor was deleted. */
@@ -223,6 +239,17 @@ function notFound(kind: string, id: string): ActorError {
     id,
     reason: "it does not exist; check the id, create the actor first, or pass the option create",
   });
+}
+
+/** Returns the error for an event that this shard leaves to a newer host, and otherwise null. */
+export function leftToNewerHost({ kind, newerEvents }: ShardContext, id: string, type: string): ActorError | null {
+  if (newerEvents?.leave(type) !== true) return null;
+  return unavailable(
+    kind.name,
+    id,
+    `the event ${shortened(type, 100)} waits for a newer host, which declares it`,
+    "notStarted",
+  );
 }
 
 export function unavailable(

@@ -10,7 +10,7 @@ import type { Streams } from "./streams/streams.js";
 import type { Tracing } from "./tracing.js";
 import type { WindDown } from "./invocations/wind-down.js";
 
-export interface ShardContext extends Surroundings, Pick<ShardOptions, "store" | "clock" | "random"> {
+export interface ShardContext extends Surroundings, Pick<ShardOptions, "store" | "clock" | "random" | "newerEvents"> {
   readonly logger: ShardOptions["logger"];
   readonly revealPayloads: boolean;
   readonly logCrashReports: boolean;

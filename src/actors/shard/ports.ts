@@ -56,6 +56,13 @@ export interface PostSource {
   flush(): Promise<void>;
 }
 
+/** The events that only the machine of a newer host declares. */
+export interface NewerEventsPort {
+  readonly exist: boolean;
+  /** Returns true if the shard must not take an event of this type. The shard is then about to move. */
+  leave(type: string): boolean;
+}
+
 /** A committed step. */
 export interface StepReport extends ActorAddress {
   readonly revision: number;
@@ -118,6 +125,7 @@ export interface ShardOptions extends ShardLimits {
   /** @default none, so that a claim does not look for lost tasks and runs */
   readonly scanWaiting?: WaitingScan;
   readonly posts?: PostSource | undefined;
+  readonly newerEvents?: NewerEventsPort | undefined;
   readonly observer?: ShardObserver;
   readonly tracing?: Tracing | undefined;
   /** As the node's option. @default false */

@@ -12,7 +12,7 @@ import type { Meta } from "../../tree/protocol/messages.js";
 import { eventProblem } from "../../statechart/view.js";
 import type { ActorAnswer, ActorChange, ActorExplanation, ActorView } from "../kind/views.js";
 import { snapshotBytesMax } from "./residents/activation.js";
-import { unavailable } from "./calls.js";
+import { leftToNewerHost, unavailable } from "./calls.js";
 import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
 import { Committer } from "./steps/committer.js";
 import { readStorage, type ShardContext } from "./context.js";
@@ -287,6 +287,7 @@ export class Shard {
       windDown: new WindDown(clock),
       streams: new Streams(options),
       posts: options.posts,
+      newerEvents: options.newerEvents,
       tracing,
       recorder: kind.settings.history && new HistoryRecorder(options, kind.settings.history),
       // Work that can wait leaves most of `maxPending` to callers.
@@ -334,6 +335,8 @@ export class Shard {
       checkKey(call.key);
       const isEvent = call.type === "send" && !isReply(call.argument);
       if (isEvent) checkEvent(this.#context.kind.name, id, call.argument);
+      const left = isEvent ? leftToNewerHost(this.#context, id, (call.argument as AnyEventObject).type) : null;
+      if (left !== null) throw left;
       const resident = this.#admit(id);
       if (isEvent) this.#validate(call, resident);
       resident.post(call);

@@ -3,7 +3,7 @@
  *
  * AZ2. If the member or the candidate for the root ends by itself, the whole replica stops.
  */
-import { actors } from "../../actors/cluster/actors.js";
+import { actors, expectHosts } from "../../actors/cluster/actors.js";
 import type { Actors } from "../../actors/cluster/api.js";
 import { usesHandlers } from "../../actors/handoffs/services.js";
 import { memoryActors } from "../../actors/state/memory.js";
@@ -104,6 +104,7 @@ export class Replica implements App {
     this.#lag = succession === null ? null : new LagMonitor(this.node, succession, options);
     const deaths = watchDeaths(this.node, storage, succession, options, this.#life.resigned);
     this.#settings = new ReplicaSettings(this.node, options, isShared, storage.rootCheck);
+    expectHosts(this.node, this.#settings.kinds);
     const prepareRoot = (root: Node): void => (deaths === null ? undefined : shareWithRoot(deaths, root));
     const stallMs = (): number => this.#lag?.stallMs ?? 0;
     const hasJoined = (): boolean => this.#life.phase !== "joining";

@@ -23,6 +23,7 @@ const config = {
     tell: { actions: sendToActor("order", "a", { type: "note", card: "told" }) },
     remind: { actions: raise({ type: "note", card: "late" } as never, { delay: 10 }) },
     fail: { actions: fail },
+    first: {},
   },
   states: {
     open: { on: { pay: "charging", wait: "stuck" } },

@@ -279,7 +279,7 @@ describe("finishTimeoutMs", () => {
     await cluster.settle(handle.create("late"));
     await cluster.world.run(1_500);
     expect(reasonsOf(runs)).toEqual([undefined]);
-    runs[0]?.signal.addEventListener("abort", runs[0].reject);
+    runs[0]?.signal.addEventListener("abort", () => runs[0]?.reject(new Error("aborted")));
     await cluster.settle(stopped, 1_500);
     await cluster.host("b", [kind]);
     await cluster.world.run(1_000);

@@ -13,6 +13,7 @@ import { LinkedSet } from "../../../base/linked-map.js";
 import { shardOf } from "../../../../machines/actors/placement.js";
 import { runDetached } from "../../../base/async-context.js";
 import type { WaitOptions } from "../../../base/async/deadline.js";
+import { sleep } from "../../../base/async/sleep.js";
 import { ActorError, type ActorErrorDetails } from "../../../base/errors.js";
 import { propertyOf, textOf } from "../../../base/mishaps.js";
 import { CallWindow } from "./call-window.js";
@@ -49,6 +50,7 @@ const ANSWERS_BYTES = 524_288;
 /** Divided among the shards. A single host takes that many with its default `concurrency` and `queueMax`. */
 const IN_FLIGHT_MAX = 1_024;
 const IN_FLIGHT_PER_SHARD_MIN = 8;
+const OWN_HOST_POLL_MS = 20;
 
 export class ActorCalls implements PendingCallPort {
   readonly core: NodeCore;
@@ -176,6 +178,7 @@ export class ActorCalls implements PendingCallPort {
     const router = this.#router;
     let answerBytes: number | undefined;
     while (!queue.isEmpty && router.shards === 0) await this.#discover(queue);
+    while (!queue.isEmpty && router.mustAwaitOwnHost) await sleep(router.clock, OWN_HOST_POLL_MS, router.ended);
     while (!queue.isEmpty) {
       const shard = shardOf(id, router.shards);
       const turn = this.#enter(shard, queue);

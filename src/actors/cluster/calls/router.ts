@@ -102,6 +102,8 @@ export class Router {
   local: LocalHost | null = null;
   /** True while the root says that the kind has never had a host. */
   isUnknown = false;
+  /** The events of the machine that this node is about to host, until the root has listed that host. */
+  unlistedEvents: readonly string[] | null = null;
   readonly #deaths: DeathEvidence | undefined;
   readonly #proxy: RouterProxy | null;
   readonly #movable = new Set<MovableAttempt>();
@@ -146,6 +148,13 @@ export class Router {
 
   get isCentral(): boolean {
     return this.#hosts[0]?.isCentral === true;
+  }
+
+  /** Whether a host would ignore a new event of this node, because it cannot know yet that a newer host is coming. */
+  get mustAwaitOwnHost(): boolean {
+    const own = (this.#proxy?.router ?? this).unlistedEvents;
+    if (own === null || this.runtime.core.isLeaving) return false;
+    return this.#hosts.some(({ events = own }) => own.some((event) => !events.includes(event)));
   }
 
   ownerOf(shard: number): string | null {

@@ -10,6 +10,7 @@ import type { Endpoint } from "../../../node-api/node.js";
 import { rootOf } from "../../../tree/protocol/path.js";
 import { handoffPort } from "../../handoffs/services.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
+import { declaredEventsOf } from "../../kind/declared-events.js";
 import { versionWarnings } from "../../shard/dry-run.js";
 import { type InvocationHost, invocationHost } from "../../shard/invocations/invocation-host.js";
 import type { MessagePort, ShardLimits, ShardObserver, ShardStats } from "../../shard/ports.js";
@@ -102,6 +103,7 @@ export class KindHost {
       runtime: router.runtime,
       store,
       version: kind.version,
+      events: declaredEventsOf(kind),
       leaseMs,
       start: (claim) => this.#start(claim),
       letsPromisesFinish: () => this.letsPromisesFinish,
@@ -202,6 +204,7 @@ export class KindHost {
       handoffs: handoffPort(node, kind),
       scanWaiting: (visit, signal) => this.#waiting.scan(claim.shard, visit, signal),
       posts: this.#posts.follow(claim, (batch) => shard.receive(batch)),
+      newerEvents: this.keeper.newerEvents,
       node,
       host: this.#invocations,
       tracing: telemetry === null ? undefined : new Tracing(telemetry, core.path, kind.name),
@@ -253,6 +256,7 @@ export class KindHost {
 
   #answered(rejection: HostRejection | null): void {
     if (rejection !== null) return void this.#rejected(rejection);
+    this.#options.router.unlistedEvents = null;
     this.#settle?.();
     this.#settle = null;
     this.#lastProblem = "";

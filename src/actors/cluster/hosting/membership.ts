@@ -8,10 +8,11 @@
  */
 import type { HostEntry, HostRejection, HostReport } from "../../../../machines/actors/hosts.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
+import { rememberLatest } from "../../../base/remember-latest.js";
 import { deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import { actorOperation, type Registration, RENEWALS_PER_LEASE } from "../../directory/protocol.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
-import { rootOf } from "../../../tree/protocol/path.js";
+import { isWithin, rootOf } from "../../../tree/protocol/path.js";
 import { endSubject } from "../../../tree/protocol/subjects.js";
 import type { Timer } from "../../../base/time/clock.js";
 import type { Subscription } from "../../../tree/transport/transport.js";
@@ -32,6 +33,7 @@ export interface MembershipPort {
 
 /** The longest pause of a host that waits for news or for the root, in milliseconds. */
 const PAUSE_MAX_MS = 1_000;
+const CALLERS_MAX = 1_000;
 
 export class Membership {
   /** The other hosts, without this one. */
@@ -50,6 +52,8 @@ export class Membership {
   readonly #assumed = new Map<string, { readonly host: HostEntry; readonly untilMs: number }>();
   /** The latest list that a root has sent. */
   #listed: Pick<Registration, "hosts" | "digest"> = { hosts: [], digest: "" };
+  /** When `fetchFor` last asked for the list, by caller. */
+  readonly #askedAtMs = new Map<string, number>();
   #needsRenewal = true;
   #running: Promise<void> | null = null;
   #isWanted = false;
@@ -71,6 +75,23 @@ export class Membership {
   renew(): void {
     this.#pauses = 0;
     this.#request();
+  }
+
+  /**
+   * Fetches the list if it may lack the caller's host, which may have registered just now. Returns null if there is no
+   * need: the host is listed, or the list was fetched for this caller within the last lease.
+   */
+  fetchFor(caller: string): Promise<void> | null {
+    const { runtime, leaseMs } = this.#port;
+    const paths = [runtime.core.path, ...this.others.map(({ path }) => path)];
+    const isListed = paths.some((path) => path === caller || (path !== rootOf(path) && isWithin(path, caller)));
+    if (isListed || this.isOutOfTouch) return null;
+    const nowMs = runtime.core.now();
+    const askedAtMs = this.#askedAtMs.get(caller) ?? -Infinity;
+    if (askedAtMs + leaseMs > nowMs) return this.listedAtMs < askedAtMs ? this.#running : null;
+    rememberLatest(this.#askedAtMs, caller, nowMs, CALLERS_MAX);
+    this.renew();
+    return this.#running;
   }
 
   /** Ends the renewals and takes the entry back. If the root does not answer, the entry expires. */

@@ -13,6 +13,7 @@
  * AK7. A host that cannot use the storage reports no claim of a shard that it is closing. The release would wait for the
  *      storage, and the next owner's claim fences it.
  * AK8. A shard that this host could keep moves only for balance, and so waits until it is quiet.
+ * AK9. A host that has left an event to a newer host is not eligible (`newer-events.ts`).
  */
 import {
   type HostEntry,
@@ -36,6 +37,7 @@ import type { KindStore, ShardStore } from "../../state/state.js";
 import { recordDeparture } from "./departures.js";
 import { Leftovers } from "./leftovers.js";
 import { Membership, type MembershipPort } from "./membership.js";
+import { NewerEvents } from "./newer-events.js";
 import { ReleasedClaims } from "./released-claims.js";
 import { ShardSlot } from "./shard-slot.js";
 import { StorageMonitor } from "../storage/storage-monitor.js";
@@ -44,6 +46,7 @@ import { replicaContextOf } from "../../../node-api/replica-context.js";
 export interface ShardKeeperPort extends Pick<MembershipPort, "runtime" | "leaseMs" | "answered" | "failed"> {
   readonly store: KindStore;
   readonly version: string;
+  readonly events: readonly string[];
   start(claim: ShardStore): Shard;
   letsPromisesFinish(): boolean;
   /** The list has changed. It includes this host. */
@@ -62,6 +65,7 @@ interface Setback {
 
 export class ShardKeeper {
   readonly membership: Membership;
+  readonly newerEvents: NewerEvents;
   readonly slots = new Map<number, ShardSlot>();
   readonly #port: ShardKeeperPort;
   readonly #life: ReplicaLife | undefined;
@@ -97,6 +101,10 @@ export class ShardKeeper {
     this.#life = replicaContextOf(port.runtime.core)?.life;
     this.#wantsShards = this.#phase === "serving";
     this.#reviewSoon = coalesced(port.runtime.core.options.clock, () => this.#review());
+    const startedAtMs = Math.floor(port.runtime.core.options.clock.wallNow());
+    this.newerEvents = new NewerEvents({ version: port.version, events: port.events, startedAtMs }, () =>
+      this.refresh(),
+    );
     this.membership = new Membership({
       kind: port.store.kind,
       runtime: port.runtime,
@@ -105,6 +113,7 @@ export class ShardKeeper {
       isMoving: () => this.#isMoving(),
       answered: (rejection) => {
         this.#explainLosses();
+        this.newerEvents.learn(this.membership.others);
         this.#review();
         port.answered(rejection);
       },
@@ -224,7 +233,7 @@ export class ShardKeeper {
   }
 
   get #isEligible(): boolean {
-    return this.#canRunShards && !this.isDraining && this.#wantsShards;
+    return this.#canRunShards && !this.isDraining && this.#wantsShards && !this.newerEvents.isOutdated; // AK9
   }
 
   #whyNotClaimed(shard: number): string {
@@ -234,7 +243,7 @@ export class ShardKeeper {
   }
 
   #report(): HostReport {
-    const { runtime, store, version, leaseMs } = this.#port;
+    const { runtime, store, leaseMs } = this.#port;
     const { boot, outerEpoch: epoch } = runtime.core;
     const { identity, isVolatile, isCentral, shards } = store;
     const role = { isEligible: this.#isEligible, phase: this.#phase };
@@ -245,7 +254,18 @@ export class ShardKeeper {
     const needed = Array.from(this.#tooNew, ([shard, floor]): VersionFloor => [floor, [shard]]);
     const floors = [...this.#floors, ...needed];
     const held = { claims, ...this.#released?.report, floors };
-    return { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, ...role, ...held };
+    return {
+      boot,
+      epoch,
+      identity,
+      isVolatile,
+      isCentral,
+      shards,
+      ...this.newerEvents.code,
+      leaseMs,
+      ...role,
+      ...held,
+    };
   }
 
   #isMoving(): boolean {

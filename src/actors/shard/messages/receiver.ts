@@ -3,15 +3,17 @@
  *
  * RV1. A message is stored with its receiver, or as a dead letter, in the commit that stores its sequence number.
  * RV2. The messages of one source are taken in the order of their numbers, and each number only once.
+ * RV3. A message that is left to a newer host stays with its source, and so do those behind it.
  */
 import { InvalidOptionError } from "../../../base/errors.js";
 import { isBytes } from "../../../base/realms.js";
 import { isStorableName } from "../../../base/actor-names.js";
+import { isReply } from "../../../tree/protocol/reply.js";
 import { POSTS_SOURCE } from "../../state/posts.js";
-import { unavailable } from "../calls.js";
+import { leftToNewerHost, unavailable } from "../calls.js";
 import type { Committer } from "../steps/committer.js";
 import type { ShardContext } from "../context.js";
-import { checkMessage, isCreation, withoutMarks } from "./messages.js";
+import { checkMessage, isCreation, peekMessage, withoutMarks } from "./messages.js";
 import { waitForPosts } from "./post-wait.js";
 import type { MessageBatch } from "../ports.js";
 import type { Residents } from "../residents/residents.js";
@@ -45,7 +47,7 @@ export class Receiver {
     const { clock } = this.#context;
     const counter = `from:${batch.source}`;
     const last = (): number => this.#counters.get(counter) ?? 0;
-    const fresh = batch.messages.filter(({ sequence }) => sequence > last());
+    const fresh = this.#beforeNewerEvent(batch.messages.filter(({ sequence }) => sequence > last()));
     const targets = fresh.map(({ id }) => this.#residents.get(id));
     for (const resident of targets) resident.holds++;
     const arrivals = await Promise.all(fresh.map(({ sequence, data }) => this.#arrivalOf(counter, sequence, data)));
@@ -75,6 +77,19 @@ export class Receiver {
     const through = last();
     if (await this.#committer.barrier()) return through;
     throw unavailable(this.#context.kind.name, null, "the shard has ended", "unknown");
+  }
+
+  /** RV3. @throws ActorError if the first message is left to a newer host */
+  #beforeNewerEvent(messages: MessageBatch["messages"]): MessageBatch["messages"] {
+    if (this.#context.newerEvents?.exist !== true) return messages;
+    for (const [place, { id, data }] of messages.entries()) {
+      const event = isCreation(data) ? undefined : peekMessage(withoutMarks(data))?.event;
+      const left = event === undefined || isReply(event) ? null : leftToNewerHost(this.#context, id, event.type);
+      if (left === null) continue;
+      if (place === 0) throw left;
+      return messages.slice(0, place);
+    }
+    return messages;
   }
 
   /** Resolves when the steps so far are committed, or the shard has ended. All batches share one pause. */

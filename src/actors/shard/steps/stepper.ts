@@ -24,6 +24,7 @@ import type { OutgoingMessage } from "../../kind/messenger.js";
 import { activate, dueAlways, newActor, type Stepped, steppedBy } from "../residents/activation.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { withTimeoutPostponed } from "../invocations/held-invocations.js";
+import { isUnknownAndIgnored } from "./ignored-events.js";
 import { restoreImport } from "./import.js";
 import { enqueueCommand, ENQUEUES } from "../handoffs/handoff-commands.js";
 import type { HandoffResult } from "../handoffs/handoff-port.js";
@@ -413,7 +414,10 @@ export class Stepper {
     const change = this.attempt({ type: "event", event, eventMs: postTimeOf(message), ...path }, step, base);
     if (change instanceof StepFailure)
       this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: shown.type, step }, change, undefined);
-    else this.add(change);
+    else if (postTimeOf(message) !== undefined && isUnknownAndIgnored(this.#context.kind, head, change)) {
+      const reason = `no state of the machine declares the event ${shortened(shown.type, 100)}`;
+      this.add({ ...change, deadLetters: this.#undeliverable(head.parked.slice(0, 1), reason) });
+    } else this.add(change);
   }
 
   /** A reply goes to the ask that waits for it. Returns null if none does. */
