@@ -79,6 +79,20 @@ it.each([0, 40, 80, 120, 300])(
   },
 );
 
+it("a new root does not wait for the live actors of a replica whose stop takes long", async () => {
+  const device = liveKind("device", createMachine({}));
+  const busy = busyWith(() => sleep(world.clock, 7_000));
+  const root = await start("root");
+  const staying = await start("staying");
+  const leaving = await start("leaving", { canBeRoot: false, actors: [busy] });
+  await settled(Promise.all([leaving.live.of(device).start("d1"), leaving.actors.of(busy).create("one")]));
+  await settled(root.stop());
+  void leaving.stop();
+  const calledMs = world.clock.now();
+  expect(await settled(staying.live.of(device).get("d1"))).toBeNull();
+  expect(world.clock.now() - calledMs).toBeLessThan(2_000);
+});
+
 it("a deploy that changes a schedule logs no warning", async () => {
   const ticking = (everyMs: number): Partial<AppOptions> => ({
     tasks: { tick: () => {} },

@@ -59,6 +59,10 @@ export class Registrar {
     this.#actors = actors;
   }
 
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted;
+  }
+
   /** Resolves when the root lists the actor, when the actor has ended, or after `START_WAIT_MS`. */
   started(actor: LiveActor): Promise<void> {
     const key = keyOf(actor);
