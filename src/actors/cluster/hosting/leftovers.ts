@@ -14,7 +14,7 @@ import { abortedWorkEnded, limitAbortedWork } from "../../../tree/node/core/abor
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
 import { decodeOrNull } from "../../../tree/protocol/payloads/payload.js";
 import type { Post } from "../../../tree/protocol/post.js";
-import { sendersToLiveActors } from "../../live/live-senders.js";
+import { sendersToLiveActors } from "../../kind/events-to-live-actors.js";
 import { ownerOfShard } from "../../shard/invocations/invocations.js";
 import type { KindStore } from "../../state/state.js";
 
