@@ -93,6 +93,20 @@ it("a new root does not wait for the live actors of a replica whose stop takes l
   expect(world.clock.now() - calledMs).toBeLessThan(2_000);
 });
 
+it("a replica whose start fails does not warn of the steps that it has held back", async () => {
+  const web = await start("web");
+  const id = await settled(web.workflows.start([{ id: "pack" }]));
+  const workflows = { executors: { pack: () => "packed" } };
+  const aborted = new AbortController();
+  world.clock.setTimeout(() => aborted.abort(new Error("given up")), 5_000);
+  const children = [{ id: "slow", start: () => new Promise<never>(() => {}) }];
+  await expect(start("failing", { workflows, children, signal: aborted.signal })).rejects.toThrow("given up");
+  await start("next", { workflows });
+  await settled(web.workflows.result(id));
+  expect(warnings.filter(({ event }) => event === "handler.leftBehind")).toEqual([]);
+  expect(warnings.filter(({ event }) => event === "step.failed")).toEqual([]);
+});
+
 it("a deploy that changes a schedule logs no warning", async () => {
   const ticking = (everyMs: number): Partial<AppOptions> => ({
     tasks: { tick: () => {} },
