@@ -1,10 +1,11 @@
 /** Reads over all shards of a kind: what a host answers, and how a caller gathers and merges the answers. */
 import type { WaitOptions } from "../../base/async/deadline.js";
 import { isUint } from "../../tree/protocol/fields.js";
+import type { Queries } from "../filters/filter-queries.js";
 import type { ActorDeadLetter, ActorView } from "../kind/views.js";
 import { toDeadLetter } from "../shard/messages/messages.js";
 import { compareIds } from "../state/names.js";
-import type { ActorSummary, IndexValue, KindStore } from "../state/state.js";
+import type { ActorSummary, IndexValue } from "../state/state.js";
 import { attemptInParts } from "./calls/large-answers.js";
 import type { Query, QueryAnswer, QueryOperation } from "./messages.js";
 import type { Router } from "./calls/router.js";
@@ -38,7 +39,7 @@ interface Tallies {
   readonly byVersion: Tally;
 }
 
-type Read = (store: KindStore, query: Query, wait: WaitOptions) => Promise<Omit<QueryAnswer<unknown>, "shards">>;
+type Read = (store: Queries, query: Query, wait: WaitOptions) => Promise<Omit<QueryAnswer<unknown>, "shards">>;
 
 /** The default of 100 dead letters fits, also if each is as large as the default allows. */
 const DEAD_LETTER_BYTES_MAX = 33_554_432;
@@ -137,7 +138,10 @@ async function gather<Result>(
     const options = { holdMs: timeoutMs, signal };
     const attempt = await attemptInParts<QueryAnswer<Result>>(router, first, operation, input, options);
     if (!("value" in attempt)) return signal.aborted ? undefined : router.backOff(first);
-    results.push(attempt.value);
+    const own = router.local?.inOwnMeaning(operation, query, attempt.value, { signal, timeoutMs });
+    const answer = await (own?.catch(() => null) ?? attempt.value);
+    if (answer === null) return signal.aborted ? undefined : router.backOff(first);
+    results.push(answer);
     if (attempt.value.shards === null) missing.clear();
     for (const shard of attempt.value.shards ?? []) missing.delete(shard);
   };

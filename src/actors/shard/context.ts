@@ -1,6 +1,7 @@
 /** What the parts of one shard's runtime share. */
 import { textOf } from "../../base/mishaps.js";
 import { sleep } from "../../base/async/sleep.js";
+import type { FilterMarks } from "../filters/filter-marks.js";
 import type { Surroundings } from "./residents/activation.js";
 import type { HistoryRecorder } from "./history/history-recorder.js";
 import type { MemoryBudget } from "./residents/memory-budget.js";
@@ -19,6 +20,7 @@ export interface ShardContext extends Surroundings, Pick<ShardOptions, "store" |
   readonly host: InvocationHost;
   readonly windDown: WindDown;
   readonly streams: Streams;
+  readonly filterMarks: FilterMarks;
   /** Undefined if the storage takes no posts. */
   readonly posts: PostSource | undefined;
   /** Undefined if the node has no telemetry. */

@@ -1,26 +1,16 @@
 /** Checks all stored actors of a kind against a machine, as their next activation would. It writes nothing. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { AnyStateNode } from "xstate";
 import { shortened, textOf } from "../../base/mishaps.js";
 import type { Finding } from "../statechart/missed-transitions.js";
 import { alwaysStep } from "../statechart/new-always.js";
 import { decodeSnapshot } from "../statechart/snapshot-codec.js";
-import type { StoredSnapshot } from "../statechart/stored-snapshot.js";
 import { upgradeFindings } from "../statechart/upgrade-findings.js";
-import { statePath } from "../../statechart/view.js";
+import { computedFieldsOf } from "../filters/current-fields.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import type { KindStore, StoredActor } from "../state/state.js";
 import { type RejectedInput, rejectedInputs } from "./handoffs/stored-inputs.js";
-import { isFilteredOtherwise } from "./outdated-row.js";
-import {
-  activate,
-  dueAlways,
-  snapshotBytesMax,
-  steppedBy,
-  type Surroundings,
-  tooNewReason,
-} from "./residents/activation.js";
+import { activate, dueAlways, inspecting, steppedBy, type Surroundings, tooNewReason } from "./residents/activation.js";
 import { fromRow } from "./steps/record.js";
 
 export interface DryRunOptions {
@@ -37,13 +27,11 @@ interface Verdict {
 }
 
 const PAGE_SIZE = 500;
-const STALE =
-  "filters and bulk operations miss a sleeping actor, because its stored states, tags or index fields are out of date; raise the machine's version";
 const FINISHED =
-  "a finished actor is never migrated, so filters and bulk operations find it only by its old states, tags and index fields";
+  "the machine lacks the state of a finished actor, or index fails for it, so filters find it by what is stored; convert it in migrate";
 
 export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunOptions = {}): Promise<DryRunReport> {
-  const around = { kind, bytesMax: snapshotBytesMax(kind, store.valueBytesMax), sendLocal: () => {} };
+  const around = inspecting(kind, store.valueBytesMax);
   const problems: DryRunReport["problems"][number][] = [];
   const counts = { checked: 0, migrated: 0, failed: 0 };
   const warnings = new Map<string, Warning>();
@@ -95,18 +83,16 @@ async function verdictOn(around: Surroundings, row: StoredActor): Promise<Verdic
   const { kind } = around;
   const tooNew = tooNewReason(kind, row);
   if (tooNew !== null) return { problem: tooNew, warnings: versionWarnings(row.version).map(({ reason }) => reason) };
-  if (row.status === "done") return { problem: null, warnings: isFinishedOutdated(kind, row) ? [FINISHED] : [] };
+  if (row.status === "done") return { problem: null, warnings: keepsStoredFields(around, row) ? [FINISHED] : [] };
   const record = fromRow(row);
   const activation = activate(around, record);
   if (activation.actor === null) return { problem: activation.reason, warnings: [] };
   try {
-    // Read before the trial steps of `upgradeFindings`, which change the actor.
-    const current = activation.migrated ?? steppedBy(around, activation.actor.save());
+    // It throws if `index` fails, or if the snapshot is too large.
+    if (activation.migrated === null) steppedBy(around, activation.actor.save());
     const moves = dueAlways(around, record, activation, 0).map((path) => activation.actor.step(alwaysStep(path), 0));
     if (moves.at(-1)?.isDone === true) return { problem: null, warnings: [] };
     const findings = upgradeFindings(kind.machine, activation.actor, decodeSnapshot(record.snapshot).root);
-    if (row.version === kind.version && isFilteredOtherwise(row, current))
-      findings.push({ severity: "warning", reason: STALE });
     const verdict = verdictFrom(findings, row.version !== kind.version || kind.version === "");
     return record.handoffs.length === 0
       ? verdict
@@ -116,31 +102,9 @@ async function verdictOn(around: Surroundings, row: StoredActor): Promise<Verdic
   }
 }
 
-/** A finished actor is never migrated, so it keeps its states and their tags, and its index fields. */
-function isFinishedOutdated({ machine, settings }: ActorKind, row: StoredActor): boolean {
-  const nodes = statesOf(machine.root, row.states);
-  if (nodes.length <= row.states.length) return true;
-  const tags = nodes.flatMap((node) => node.tags);
-  try {
-    const { value, context } = decodeSnapshot(fromRow(row).snapshot).root as StoredSnapshot;
-    const fields = Object.entries(settings.index?.({ value, context }) ?? {}).filter(
-      ([, field]) => field !== undefined,
-    );
-    return isFilteredOtherwise(row, {
-      states: row.states,
-      tags,
-      index: Object.fromEntries(fields) as StoredActor["index"],
-    });
-  } catch {
-    // The new index function cannot read the old context.
-    return true;
-  }
-}
-
-/** Returns `node`, and those of its descendants that have one of these paths. */
-function statesOf(node: AnyStateNode, paths: readonly string[]): AnyStateNode[] {
-  const children = Object.values<AnyStateNode>(node.states).filter(({ path }) => paths.includes(statePath(path)));
-  return [node, ...children.flatMap((child) => statesOf(child, paths))];
+function keepsStoredFields(around: Surroundings, row: StoredActor): boolean {
+  const { states, index } = computedFieldsOf(around, fromRow(row));
+  return states === undefined || index === undefined;
 }
 
 function verdictFrom(findings: readonly Finding[], mayHaveChanged: boolean): Verdict {

@@ -2,6 +2,8 @@
  * Takes the calls of `resumeMany` and `deleteMany`, which apply only if the actor still matches their filter. The test
  * and the change are one step, so no event can come between them.
  */
+import { refreshedRecord } from "../filters/current-fields.js";
+import { dependenciesOf } from "../filters/definitions.js";
 import { matches } from "../state/filter.js";
 import type { ActorFilter } from "../state/state.js";
 import { type Callee, takeCall, unavailable } from "./calls.js";
@@ -14,19 +16,21 @@ import type { Call } from "./steps/steps.js";
 export function takeFilteredCall(context: ShardContext, callee: Callee, call: Call, filter: ActorFilter): void {
   const { stepper } = callee;
   // Loading the machine migrates the actor, which changes its version and time. So the stored record is tested first.
-  let isMatch = recordMatches(stepper.head, filter);
+  let isMatch = recordMatches(context, stepper.head, filter);
   if (call.type !== "delete" || !isMatch) stepper.advance();
   else if (isDue(context, stepper.head as ActorRecord)) {
     stepper.advance();
-    isMatch = recordMatches(stepper.head, filter);
+    isMatch = recordMatches(context, stepper.head, filter);
   }
   if (!isMatch) return stepper.add({ input: call, done: () => void answerUnmatched(context, callee.id, call) });
   takeCall(context, callee, call);
   stepper.advance();
 }
 
-function recordMatches(record: ActorRecord | null, filter: ActorFilter): boolean {
-  if (record === null) return false;
+function recordMatches(context: ShardContext, stored: ActorRecord | null, filter: ActorFilter): boolean {
+  if (stored === null) return false;
+  const keys = dependenciesOf(filter);
+  const record = keys.length === 0 || context.filterMarks.isCurrent(keys) ? stored : refreshedRecord(context, stored);
   const { version, states, tags, index, updatedAtMs } = record;
   return matches({ status: statusOf(record), version, states, tags, index, updatedAtMs }, filter);
 }

@@ -19,8 +19,6 @@ export type WakeDecision =
   | { readonly type: "wake" }
   | { readonly type: "failure"; readonly reason: string };
 
-type FilterFields = Pick<StoredActor, "states" | "tags" | "index">;
-
 /** An actor is left asleep if nobody can tell: its next event, timer or read migrates it in time. */
 export function wakeDecisionOn(around: Surroundings, row: StoredActor, nowMs: number): WakeDecision {
   if (tooNewReason(around.kind, row) !== null) return { type: "leave" };
@@ -30,7 +28,7 @@ export function wakeDecisionOn(around: Surroundings, row: StoredActor, nowMs: nu
     return row.status === "paused" ? { type: "leave" } : { type: "failure", reason: activation.reason };
   }
   const { migrated } = activation;
-  const isOutdated = migrated !== null && (waitsOtherwise(row, record, migrated) || isFilteredOtherwise(row, migrated));
+  const isOutdated = migrated !== null && waitsOtherwise(row, record, migrated);
   if (dueAlways(around, record, activation, nowMs).length > 0) return { type: "wake" };
   if (row.status === "active" && mustMove(around, record, activation))
     return { type: "failure", reason: "an always transition is due, but taking it fails" };
@@ -52,15 +50,4 @@ function waitsOtherwise(row: StoredActor, record: ActorRecord, migrated: Stepped
 
 function serialsOf({ invocations }: Stepped): ReadonlySet<number> {
   return new Set(invocations.map(({ serial }) => serial));
-}
-
-/** Whether a filter would find the actor under other states, tags or index fields than its stored row has. */
-export function isFilteredOtherwise(row: StoredActor, current: FilterFields): boolean {
-  return !isDeepStrictEqual(filterFieldsOf(row), filterFieldsOf(current));
-}
-
-function filterFieldsOf({ states, tags, index }: FilterFields): unknown {
-  // The storage may not keep the sign of a zero.
-  const fields = Object.entries(index).map(([field, value]) => [field, JSON.stringify(value)] as const);
-  return [new Set(states), new Set(tags), new Map(fields)];
 }

@@ -11,11 +11,15 @@ import type { ChunkBatch } from "../../tasks/worker/chunk-sender.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import { eventProblem } from "../../statechart/view.js";
 import type { ActorAnswer, ActorChange, ActorExplanation, ActorView } from "../kind/views.js";
+import { refreshedRecord } from "../filters/current-fields.js";
+import { definitionsOf } from "../filters/definitions.js";
+import { FilterMarks } from "../filters/filter-marks.js";
+import type { ActorRecord } from "./steps/record.js";
 import { snapshotBytesMax } from "./residents/activation.js";
 import { leftToNewerHost, unavailable } from "./calls.js";
 import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
 import { Committer } from "./steps/committer.js";
-import { readStorage, type ShardContext } from "./context.js";
+import { readStorage, type ShardContext, wholeNowMs } from "./context.js";
 import { Feed } from "./residents/feed.js";
 import { withHandoffStatus } from "./handoffs/handoff-status.js";
 import { ENQUEUES } from "./handoffs/handoff-commands.js";
@@ -190,6 +194,24 @@ export class Shard {
     await this.#whenCommitted([id]);
   }
 
+  get filterMarks(): FilterMarks {
+    return this.#context.filterMarks;
+  }
+
+  /** Stores the states, tags and index fields that this release gives the actor. It also resolves if the shard ends. */
+  async refreshFilters(id: string): Promise<void> {
+    if (this.#closed !== null) return;
+    const amend = (head: ActorRecord): ActorRecord => refreshedRecord(this.#context, head);
+    const stored = new Promise<void>((done) => this.#post(id, { type: "amend", amend, done }));
+    await unlessAborted(stored, this.#context.signal).catch(() => {});
+  }
+
+  /** Call it once every outdated actor has been refreshed. A shard that is closing may have skipped some. */
+  async markFiltersCurrent(): Promise<void> {
+    if (this.#closed === null)
+      await this.filterMarks.markCurrent(wholeNowMs(this.#context), () => this.#committer.barrier());
+  }
+
   /** Stores the first messages of a batch, at least one. Resolves with the highest number now stored from that source. */
   async receive(batch: MessageBatch): Promise<number> {
     if (this.#closed !== null) throw unavailable(this.#context.kind.name, null, this.#closed, "notStarted");
@@ -286,6 +308,7 @@ export class Shard {
       host: options.host ?? invocationHost(kind, clock, { boot: `${store.token}`, isLeaving: false, isOver: false }),
       windDown: new WindDown(clock),
       streams: new Streams(options),
+      filterMarks: new FilterMarks(definitionsOf(kind), store.counters),
       posts: options.posts,
       newerEvents: options.newerEvents,
       tracing,

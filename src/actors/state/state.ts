@@ -80,9 +80,13 @@ export interface KindStore {
   /** As `list`, with snapshots. For the dry run of a migration. Later pages may be as old as the first. */
   scan(query: PageQuery): Promise<readonly StoredActor[]>;
   count(filter?: ActorFilter, options?: StateWaitOptions): Promise<ActorCounts>;
+  /** @internal Returns the named counters by shard. A counter that was never set is left out. */
+  counters(shards: readonly number[], names: readonly string[]): Promise<CountersByShard>;
   /** Returns the latest dead letters, newest first. */
   deadLetters(query: DeadLetterQuery, options?: StateWaitOptions): Promise<readonly DeadLetter[]>;
 }
+
+type CountersByShard = ReadonlyMap<number, ReadonlyMap<string, number>>;
 
 /** Says that a host is running. */
 export interface PresenceRecord {

@@ -17,6 +17,13 @@ export class Tally {
     increase(this.#byVersion, version, actors);
     for (const state of states) increase(this.#byState, state, actors);
   }
+
+  addCounts({ total, byStatus, byState, byVersion }: ActorCounts): void {
+    this.#total += total;
+    for (const [status, actors] of byStatus) increase(this.#byStatus, status, actors);
+    for (const [state, actors] of byState) increase(this.#byState, state, actors);
+    for (const [version, actors] of byVersion) increase(this.#byVersion, version, actors);
+  }
 }
 
 function increase<Key>(counts: Map<Key, number>, key: Key, by: number): void {

@@ -16,20 +16,46 @@ const VARIABLE: ReadonlySet<string> = new Set(["(", "=", "=>", "++", "--", "new"
 
 type Tokens = readonly string[];
 
+/** The object literal that a function returns. */
+interface ReturnedLiteral {
+  /** The tokens before it: the parameters, and any statements. */
+  readonly opening: Tokens;
+  /** The tokens of each field, spread or computed key. */
+  readonly entries: readonly Tokens[];
+}
+
+/** Splits source text, and leaves out its comments. */
+export function tokensOf(source: string): Tokens {
+  return (source.match(TOKEN) ?? []).filter((token) => !/^\/[/*]/.test(token));
+}
+
+/** Returns null unless the function's only result is an object literal. */
+export function returnedLiteralIn(source: string): ReturnedLiteral | null {
+  const tokens = tokensOf(source);
+  const start = startOfResult(tokens);
+  if (start === null) return null;
+  const end = endOfGroup(tokens, start);
+  if (!tokens.slice(end + 1).every((token) => token === ")" || token === ";" || token === "}")) return null;
+  const entries = splitAtCommas(tokens.slice(start + 1, end)).filter((entry) => entry.length > 0);
+  return { opening: tokens.slice(0, start), entries };
+}
+
+/** Returns null for a spread or a computed key. */
+export function nameOfEntry([key = ""]: Tokens): string | null {
+  return key === "..." || key === "[" ? null : key.replace(/^["']|["']$/g, "");
+}
+
 /** Returns the source text of each constant field of the object literal that the function returns, by the field's name. */
 export function constantExpressionsIn(source: string): ReadonlyMap<string, string> {
-  const tokens = (source.match(TOKEN) ?? []).filter((token) => !/^\/[/*]/.test(token));
-  const start = startOfResult(tokens);
+  const { opening = [], entries = [] } = returnedLiteralIn(source) ?? {};
   const constants = new Map<string, string>();
-  if (start === null) return constants;
-  const end = endOfGroup(tokens, start);
-  if (!tokens.slice(end + 1).every((token) => token === ")" || token === ";" || token === "}")) return constants;
   // The parameters and the local variables are among these.
-  const locals = new Set(tokens.slice(0, start).filter((token) => NAME.test(token) && !LITERAL_NAMES.has(token)));
-  for (const [key = "", colon, ...value] of splitAtCommas(tokens.slice(start + 1, end))) {
-    const name = key.replace(/^["']|["']$/g, "");
+  const locals = new Set(opening.filter((token) => NAME.test(token) && !LITERAL_NAMES.has(token)));
+  for (const entry of entries) {
+    const [, colon, ...value] = entry;
+    const name = nameOfEntry(entry);
     // A spread or a computed key may replace any field before it.
-    if (key === "..." || key === "[") constants.clear();
+    if (name === null) constants.clear();
     else if (colon === ":" && isConstant(value, locals)) constants.set(name, value.join(""));
     else constants.delete(name);
   }

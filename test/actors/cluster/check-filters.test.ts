@@ -29,24 +29,22 @@ function warningsOf(advice: string | null): object[] {
 const migrate: ActorKindOptions["migrate"] = (snapshot) => ({ ...snapshot, value: "pastDue" });
 const index = () => ({ region: "north" });
 
+const failing = (): never => JSON.parse("{") as never;
+
 it.each([
-  ["nothing", kindOf("1", "overdue", ["late"]), null],
-  ["only the version", kindOf("2", "overdue", ["late"]), null],
-  ["a state", kindOf("2", "pastDue", ["late"], { migrate }), null],
-  ["a tag", kindOf("2", "overdue", ["unpaid"]), null],
-  ["the index", kindOf("2", "overdue", ["late"], { index }), null],
-  ["a tag without a new version", kindOf("1", "overdue", []), "raise the machine's version"],
-  ["the index without a new version", kindOf("1", "overdue", ["late"], { index }), "raise the machine's version"],
-])("says whether the version must be raised after a change of %s", async (_, next, advice) => {
-  const report = await check(kindOf("1", "overdue", ["late"]), next);
-  expect(report).toMatchObject({ ok: true, warnings: warningsOf(advice) });
+  ["a state", kindOf("2", "pastDue", ["late"], { migrate })],
+  ["a tag", kindOf("1", "overdue", [])],
+  ["the index", kindOf("1", "overdue", ["late"], { index })],
+])("has nothing to say of a sleeping actor after a change of %s", async (_, next) => {
+  expect(await check(kindOf("1", "overdue", ["late"]), next)).toMatchObject({ ok: true, warnings: [] });
 });
 
 it.each([
-  ["only the version", kindOf("2", "ended", ["over"], { index, isFinal: true }), null],
-  ["a state", kindOf("2", "closed", ["over"], { index, isFinal: true }), "never migrated"],
-  ["a tag", kindOf("2", "ended", [], { index, isFinal: true }), "never migrated"],
-  ["the index", kindOf("2", "ended", ["over"], { isFinal: true }), "never migrated"],
+  ["a tag", kindOf("2", "ended", [], { index, isFinal: true }), null],
+  ["the index", kindOf("2", "ended", ["over"], { isFinal: true }), null],
+  ["a state, with migrate", kindOf("2", "pastDue", ["over"], { migrate, isFinal: true }), null],
+  ["a state, without migrate", kindOf("2", "closed", ["over"], { index, isFinal: true }), "convert it in migrate"],
+  ["the index to one that fails", kindOf("2", "ended", [], { index: failing, isFinal: true }), "convert it in migrate"],
 ])("says whether filters miss a finished actor after a change of %s", async (_, next, advice) => {
   const report = await check(kindOf("1", "ended", ["over"], { index, isFinal: true }), next);
   expect(report).toMatchObject({ ok: true, warnings: warningsOf(advice) });

@@ -46,12 +46,6 @@ async function shop(size: number, first = order("1")) {
 describe("sleeping actors", () => {
   it.for<[string, ActorKind, ActorFilter]>([
     ["a timer", order("2", EXPIRING, { migrate: addTimer }), { states: ["expired"] }],
-    ["a tag", order("2", { tags: "new" }), { tags: ["new"] }],
-    [
-      "an index field",
-      order("2", {}, { index: ({ value }) => (value === "open" ? { a: 1 } : {}) }),
-      { index: { a: 1 } },
-    ],
     ["an always", order("2", { always: { guard: () => true, target: "expired" } }), { states: ["expired"] }],
     ["an always without a new version", order("1", { always: "expired" }), { states: ["expired"] }],
   ])("get %s, and the others are not written", async ([, next, filter]) => {
@@ -64,7 +58,7 @@ describe("sleeping actors", () => {
 
   it("are migrated only after the older host has left, at a bounded rate", async () => {
     const { start, stop, countAfter } = await shop(600);
-    await start(order("2", { tags: "new" }));
+    await start(order("2", EXPIRING, { migrate: addTimer }));
     expect(await countAfter(20_000, { version: "2" })).toBe(0);
     await stop(0);
     expect(await countAfter(2_000, { version: "2" })).toBeLessThanOrEqual(400);

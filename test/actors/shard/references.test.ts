@@ -160,7 +160,7 @@ it("shows index the step that it is called for", async () => {
   held.parent.send({ type: "keep", ref: child });
   await rig.clock.advance(1);
   await send("add");
-  expect(seen).toEqual([0, 1]);
+  expect(seen.filter((n) => typeof n === "number")).toEqual([0, 1]);
 });
 
 it("finds the top machine by its systemId, also after a failed step", async () => {

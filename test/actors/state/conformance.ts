@@ -52,6 +52,13 @@ export function conformsToActorState(stateOf: StateOf): void {
     expect([await page(1), await page(6), await page(99)]).toEqual([[2], [2, 3], [2, 3, 4]]);
   });
 
+  it("reads the counters of a shard without a claim", async () => {
+    const { shard, elsewhere } = await stage();
+    await shard.commit({ counters: new Map(Object.entries({ a: 2 ** 48, b: -1, c: 3 })) });
+    const counters = await (await elsewhere()).counters([0, 1], ["a", "b", "missing"]);
+    expect([0, 1].map((each) => Object.fromEntries(counters.get(each) ?? []))).toEqual([{ a: 2 ** 48, b: -1 }, {}]);
+  });
+
   it("names the actors that a large load leaves unread", async () => {
     const { shard } = await stage();
     const ids = Array.from({ length: 40 }, (_, at) => `a${at}`);

@@ -36,7 +36,7 @@ interface ShardCalls {
 }
 
 const OPTIONS = ["concurrency", "perSecondMax", "onProgress", "timeoutMs", "signal"] as const;
-const FAILURES_MAX = 100;
+export const FAILURES_MAX = 100;
 /** After so many timeouts in a row, a shard gets one call at a time, and its other actors fail without a wait. */
 const TIMEOUTS_MAX = 3;
 /** How far the run may catch up after a late timer, in milliseconds. */

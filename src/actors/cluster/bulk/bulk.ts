@@ -6,11 +6,12 @@ import { sleep } from "../../../base/async/sleep.js";
 import { ActorError, InvalidOptionError, WrongStateError } from "../../../base/errors.js";
 import { actorOperation, type KindListing } from "../../directory/protocol.js";
 import { flag, known, oneOf, record } from "../../../base/option-checks.js";
+import { keysOf } from "../../filters/definitions.js";
 import { hasCondition } from "../../state/filter.js";
 import type { ActorFilter } from "../../state/state.js";
 import type { ActorCallOptions, ActorCountOptions, ActorsOf } from "../api.js";
 import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
-import { BulkRun, type BulkSettings, type OwnNames, resolveBulkOptions } from "./bulk-run.js";
+import { BulkRun, type BulkSettings, FAILURES_MAX, type OwnNames, resolveBulkOptions } from "./bulk-run.js";
 import { askDirectory, isTransient } from "../directory-client.js";
 import { FILTER_FIELDS, filterOf } from "../filters.js";
 import type { FilteredOperation, FilteredRequest } from "../messages.js";
@@ -119,7 +120,7 @@ function newestVersion(router: Router, wait: ActorCallOptions): Promise<string> 
   });
 }
 
-function changeMatching(
+async function changeMatching(
   port: BulkPort,
   operation: FilteredOperation,
   request: FilteredRequest,
@@ -127,11 +128,26 @@ function changeMatching(
 ): Promise<ActorBulkResult> {
   const { router } = port;
   const { wait } = settings;
-  return new BulkRun(router, settings, {
-    ids: idsOf(router, [request.filter], wait),
-    total: async () => (await countOf(router, request.filter, wait)).total,
-    change: async (id) => (await port.write(operation, id, request, wait)) !== false,
-  }).run();
+  const skipped = new Set<string>();
+  const change = async (id: string): Promise<boolean> => {
+    const isChanged = (await port.write(operation, id, request, wait)) !== false;
+    if (!isChanged) skipped.add(id);
+    return isChanged;
+  };
+  const ids = idsOf(router, [request.filter], wait);
+  const total = async (): Promise<number> => (await countOf(router, request.filter, wait)).total;
+  let result = await new BulkRun(router, settings, { ids, total, change }).run();
+  if (skipped.size === 0 || keysOf(request.filter).length === 0) return result;
+  for await (const id of idsOf(router, [request.filter], wait)) if (skipped.has(id)) result = withMissed(result, id);
+  return result;
+}
+
+/** An actor that its owner has skipped and that still matches is no success: the owner may run another release. */
+function withMissed({ count, skipped, failed, failures }: ActorBulkResult, id: string): ActorBulkResult {
+  const reason =
+    "it matches the filter here, but did not on its host, which may run another release; repeat the call after the deploy";
+  const listed = [...failures, { id, code: "WRONG_STATE", reason }].slice(0, FAILURES_MAX);
+  return { count, skipped: skipped - 1, failed: failed + 1, failures: listed };
 }
 
 /** Pages by id, so that each actor comes once for each filter, also if it matches again later. */

@@ -15,6 +15,7 @@ import { placeShards } from "../../../../machines/actors/placement.js";
 import { compareVersions } from "../../../../machines/actors/versions.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import { unlessAborted, whenAborted } from "../../../base/async/abort.js";
+import type { WaitOptions } from "../../../base/async/deadline.js";
 import { sleep } from "../../../base/async/sleep.js";
 import { propertyOf, textOf, toError } from "../../../base/mishaps.js";
 import { actorOperation, type KindListing } from "../../directory/protocol.js";
@@ -24,7 +25,7 @@ import { type Sender, senderOf } from "../../../statechart/steps/step-marks.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Shard } from "../../shard/shard.js";
 import { askDirectory, inBackground, isTransient } from "../directory-client.js";
-import type { HostOperation, ItemResult, Reply } from "../messages.js";
+import type { HostOperation, ItemResult, Query, QueryAnswer, QueryOperation, Reply } from "../messages.js";
 import { withOfflineAdvice } from "../offline-site.js";
 import { toEnvelope } from "./envelopes.js";
 import { askForTicket, cannotShareRoute } from "../../../pools/direct/feature.js";
@@ -38,6 +39,13 @@ export interface LocalHost {
   answer(operation: HostOperation, input: unknown, call: HostCall, caller: Sender | null): Promise<Reply<unknown>>;
   /** The shard, if this host has it open. */
   openShard(shard: number): Shard | undefined;
+  /** Returns another host's answer to a query, or this host's own if a deploy has changed what the filter means. */
+  inOwnMeaning<Result>(
+    operation: QueryOperation,
+    query: Query,
+    answer: QueryAnswer<Result>,
+    wait: WaitOptions,
+  ): Promise<QueryAnswer<Result>>;
   /** What `answer` gives for a call that the shard has rejected. @throws an error that is no `ActorError` */
   failure(shard: number, error: unknown): ItemResult;
 }

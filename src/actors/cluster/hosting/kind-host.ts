@@ -14,6 +14,7 @@ import { declaredEventsOf } from "../../kind/declared-events.js";
 import { versionWarnings } from "../../shard/dry-run.js";
 import { type InvocationHost, invocationHost } from "../../shard/invocations/invocation-host.js";
 import type { MessagePort, ShardLimits, ShardObserver, ShardStats } from "../../shard/ports.js";
+import { inspecting } from "../../shard/residents/activation.js";
 import { Shard } from "../../shard/shard.js";
 import { Tracing } from "../../shard/tracing.js";
 import type { KindStore, ShardStore } from "../../state/state.js";
@@ -21,6 +22,7 @@ import { senderOf } from "../../../statechart/steps/step-marks.js";
 import { hasDeparted } from "./departures.js";
 import { inBackground } from "../directory-client.js";
 import { withinGeneration } from "../storage/generations.js";
+import { FilterSweep } from "./filter-sweep.js";
 import { HostOperations } from "./host-operations.js";
 import { measuredObserver } from "./measured-observer.js";
 import { HOST_OPERATIONS, type HostOperation } from "../messages.js";
@@ -73,6 +75,7 @@ export class KindHost {
   readonly #posts: PostDelivery;
   readonly #waiting: WaitingActors;
   readonly #sweeps: readonly ShardSweeps[];
+  readonly #filterSweeps: ShardSweeps;
   readonly #stopped = new AbortController();
   readonly #removeReadinessCheck: () => void;
   #settle: ((error?: Error) => void) | null = null;
@@ -96,6 +99,12 @@ export class KindHost {
     this.#posts = new PostDelivery(router.runtime.core, kind, (text) => this.#incident(text));
     this.#waiting = new WaitingActors(store, router.clock);
     this.#sweeps = this.#createSweeps();
+    const around = inspecting(kind, store.valueBytesMax, options.node);
+    this.#filterSweeps = new ShardSweeps(
+      new FilterSweep(around, store, router.clock),
+      router.clock,
+      this.#stopped.signal,
+    );
     this.#warnOfVersion();
     this.admitted = new Promise((resolve, reject) => (this.#settle = (error) => (error ? reject(error) : resolve())));
     this.admitted.catch(() => {});
@@ -119,7 +128,7 @@ export class KindHost {
       whyNotReady: () => (this.keeper.isDraining ? "it drains" : this.keeper.obstacle),
       prepareDrain: () => this.keeper.prepareDrain(),
     });
-    this.#operations = new HostOperations(kind, store, this.keeper, router.runtime.core);
+    this.#operations = new HostOperations(around, store, this.keeper, router.runtime.core);
     router.local = this.#operations;
     this.#withdraw = this.#serve();
     this.keeper.refresh();
@@ -215,6 +224,7 @@ export class KindHost {
       },
     });
     for (const sweeps of this.#sweeps) sweeps.add(claim.shard, shard);
+    if (shard.filterMarks.isUsed) this.#filterSweeps.add(claim.shard, shard);
     return shard;
   }
 

@@ -1,6 +1,6 @@
 /**
- * Migrates the sleeping actors that a deploy has left with wrong timers, states or index fields. An actor is otherwise
- * migrated when it wakes, and a timer that `migrate` adds would never wake it.
+ * Migrates the sleeping actors that a deploy has left with wrong timers or invocations, or in a state that they must leave.
+ * An actor is otherwise migrated when it wakes, and a timer that `migrate` adds would never wake it.
  *
  * A migration cannot be undone, so the sweep waits until the older hosts have left, writes only the actors that need it,
  * goes slowly, and stops at the first actor that it cannot migrate.
@@ -13,7 +13,7 @@ import { withDescendants } from "../../../statechart/describe.js";
 import { statePath } from "../../../statechart/view.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
 import { wakeDecisionOn } from "../../shard/outdated-row.js";
-import { snapshotBytesMax, type Surroundings } from "../../shard/residents/activation.js";
+import { inspecting, type Surroundings } from "../../shard/residents/activation.js";
 import type { Shard } from "../../shard/shard.js";
 import type { ActorFilter, KindStore, StoredActor } from "../../state/state.js";
 import { isTransient } from "../../statechart/new-always.js";
@@ -47,7 +47,7 @@ export class MigrationSweep implements Sweep {
   constructor(port: MigrationPort) {
     const { kind, store, node } = port;
     this.#port = port;
-    this.#around = { kind, node, bytesMax: snapshotBytesMax(kind, store.valueBytesMax), sendLocal: () => {} };
+    this.#around = inspecting(kind, store.valueBytesMax, node);
     this.#transientStates = withDescendants(kind.machine.root)
       .filter(isTransient)
       .map(({ path }) => statePath(path));

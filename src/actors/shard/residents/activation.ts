@@ -53,6 +53,11 @@ export function snapshotBytesMax({ settings }: ActorKind, valueBytesMax: number)
   return Math.min(settings.maxSnapshotBytes, Math.floor(valueBytesMax / 3));
 }
 
+/** For work that restores actors only to look at them. */
+export function inspecting(kind: ActorKind, valueBytesMax: number, node?: object): Surroundings {
+  return { kind, node, bytesMax: snapshotBytesMax(kind, valueBytesMax), sendLocal: () => {} };
+}
+
 /** Returns why this host must leave the row alone, or null if it may use it. */
 export function tooNewReason(kind: ActorKind, { format, version }: StoredActor): string | null {
   if (!isReadableFormat(format))
@@ -164,23 +169,25 @@ function indexOf({ settings }: ActorKind, { value, context, actor }: StepResult)
   const { index } = settings;
   if (index === undefined) return NO_INDEX;
   try {
-    const fields = Object.entries(actor.reading(() => index({ value, context }))).filter(
-      ([, field]) => field !== undefined,
-    );
-    const [name] =
-      fields.find(([key, field]) => !isStorableName(key) || key === "__proto__" || !isIndexValue(field)) ?? [];
-    if (name !== undefined) {
-      throw new StepFailure(
-        "notStorable",
-        `index.${name} must be a string of at most ${NAME_BYTES_MAX} bytes without NUL, a finite number, a boolean or null`,
-      );
-    }
-    if (fields.length > INDEX_FIELDS_MAX)
-      throw new StepFailure("tooLarge", `index has over ${INDEX_FIELDS_MAX} fields`);
-    return Object.fromEntries(fields) as Record<string, IndexValue>;
+    return indexFieldsOf(actor.reading(() => index({ value, context })));
   } catch (thrown) {
     throw toFailure(thrown);
   }
+}
+
+/** Checks what `index` has returned, and leaves out the fields that are undefined. @throws StepFailure */
+export function indexFieldsOf(result: Readonly<Record<string, unknown>>): Readonly<Record<string, IndexValue>> {
+  const fields = Object.entries(result).filter(([, field]) => field !== undefined);
+  const [name] =
+    fields.find(([key, field]) => !isStorableName(key) || key === "__proto__" || !isIndexValue(field)) ?? [];
+  if (name !== undefined) {
+    throw new StepFailure(
+      "notStorable",
+      `index.${name} must be a string of at most ${NAME_BYTES_MAX} bytes without NUL, a finite number, a boolean or null`,
+    );
+  }
+  if (fields.length > INDEX_FIELDS_MAX) throw new StepFailure("tooLarge", `index has over ${INDEX_FIELDS_MAX} fields`);
+  return Object.fromEntries(fields) as Record<string, IndexValue>;
 }
 
 function isIndexValue(value: unknown): boolean {

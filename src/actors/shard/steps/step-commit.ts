@@ -60,6 +60,7 @@ export class StepCommit implements Commit {
       if (record === null) this.deletions.push(id);
       else this.actors.push(toRow(record, Revision.storedWakeOf(record, doneMs)));
     });
+    context.filterMarks.addTo(this.counters, nowMs, this.actors.length > 0);
     this.numbered = port.outbox.number(outgoing, this.counters);
     for (const { kind, sequence, data } of this.numbered)
       this.messages.push({ box: "outbox", queue: kind, sequence, data });

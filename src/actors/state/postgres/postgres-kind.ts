@@ -108,6 +108,10 @@ export class PostgresKind implements KindStore {
     return this.#queries.count(filter, wait);
   }
 
+  counters(shards: readonly number[], names: readonly string[]): ReturnType<KindStore["counters"]> {
+    return this.#queries.counters(shards, names);
+  }
+
   deadLetters(query: DeadLetterQuery, wait?: WaitOptions): Promise<readonly DeadLetter[]> {
     return this.#queries.deadLetters(query, wait);
   }

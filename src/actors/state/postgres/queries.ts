@@ -57,6 +57,17 @@ export class KindQueries {
     return tally.counts;
   }
 
+  async counters(shards: readonly number[], names: readonly string[]): Promise<Map<number, Map<string, number>>> {
+    const rows = await this.#sql.rows<readonly [number, string, number]>(
+      `select json_build_array(shard, name, value)::text as json from ${this.#sql.schema}.actor_counters
+     where kind = $1 and shard = any ($2::integer[]) and name = any ($3::text[])`,
+      [this.#kind, `{${shards.join(",")}}`, names.map(toText)],
+    );
+    const byShard = new Map(shards.map((shard) => [shard, new Map<string, number>()]));
+    for (const [shard, name, value] of rows) byShard.get(shard)?.set(fromText(name), value);
+    return byShard;
+  }
+
   async deadLetters(query: DeadLetterQuery, wait: WaitOptions = {}): Promise<DeadLetter[]> {
     const where = new Conditions(this.#kind, query);
     const rows = await this.#sql.query<readonly [string, string, string, string, number, number]>(

@@ -18,6 +18,7 @@ import { Tally } from "../tally.js";
 import {
   type ActorEntry,
   ACTORS,
+  COUNTERS,
   DEAD_LETTERS,
   type DeadLetterEntry,
   fromActorEntry,
@@ -67,6 +68,11 @@ export function tableKind(facts: KindFacts, source: ShardSource): KindStore {
       return page;
     },
     count: (filter = {}) => count(visit, filter),
+    counters: async (shards, names) => {
+      const byShard = new Map<number, ReadonlyMap<string, number>>();
+      for (const shard of shards) await source.read(shard, (tables) => byShard.set(shard, countersIn(tables, names)));
+      return byShard;
+    },
     deadLetters: (query) => deadLetters(visit, query),
   };
 }
@@ -97,6 +103,11 @@ async function count(visit: Visit, filter: ActorFilter): Promise<ActorCounts> {
     }
   });
   return tally.counts;
+}
+
+function countersIn(tables: Tables, names: readonly string[]): ReadonlyMap<string, number> {
+  const stored = names.filter((name) => tables.get(COUNTERS, name) !== undefined);
+  return new Map(stored.map((name) => [name, tables.get(COUNTERS, name) as number]));
 }
 
 async function deadLetters(visit: Visit, query: DeadLetterQuery): Promise<readonly DeadLetter[]> {
