@@ -8,6 +8,7 @@ import { withAwaited } from "./given-up.js";
 import { hasEnded, type RunStatus, type StepStatus } from "./lifecycles.js";
 import type { RunSummary, StepRecord, Values } from "./records.js";
 import { partOf } from "./references.js";
+import { explainRejectedSignal } from "./rejected-signals.js";
 import type { Run } from "./run.js";
 import type { Step } from "./step.js";
 import { formatTime } from "./times.js";
@@ -193,6 +194,10 @@ function explainOwner({ summary: { owner, dueMs, isParked }, nowMs }: Run, orche
 }
 
 function explainStep(run: Run, step: Step): string {
+  return explainStatus(run, step) + explainRejectedSignal(step);
+}
+
+function explainStatus(run: Run, step: Step): string {
   const { status, error, failures = 0, dueMs = 0, reason, by } = step.record;
   if (status === "failed")
     return `has failed: ${unquotedMessage(error)}${step.undone === null ? "" : `; ${ADVICE.retryUndo}`}`;

@@ -4,9 +4,11 @@
  *
  * WQ1. A signal leaves the queue in the commit that applies it, so it is applied once, however many orchestrators try.
  * WQ2. The signals for one run are applied in the order of the queue. A run that fails holds up no other.
+ * WQ4. A signal that its schema rejects leaves the queue in the commit that keeps it on its step.
  */
 import { advance } from "../../../machines/workflows/advance.js";
 import { signal, signalInTime } from "../../../machines/workflows/control.js";
+import { keepRejectedSignal } from "../../../machines/workflows/rejected-signals.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { decodeRecord, encodeRecord } from "../../../machines/workflows/typed-values.js";
 import { OrchestrationError } from "../../base/errors.js";
@@ -62,7 +64,7 @@ export async function queueSignal(
   // Asking another process would need a second connection, while the caller's transaction may hold the last one.
   if (unchecked !== null && schemas?.has(unchecked) === true)
     queued = { ...queued, value: await schemas.check(unchecked, sent.name, original()) };
-  else if (unchecked !== null) queued = { ...queued, value: original(), unchecked };
+  else if (unchecked !== null) queued = { ...queued, value: original(), unchecked, sentMs: wallMs(node.clock) };
   run.nowMs = wallMs(node.clock);
   advance(run);
   const outcome = apply(run, queued, signal);
@@ -97,15 +99,30 @@ async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSig
   } catch (error) {
     if (codeOf(error) === SIGNAL_TAKEN) return;
     if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND", "INVALID_OPTION"].includes(codeOf(error))) throw error;
-    if (!(await queue.remove(key))) return;
+    const isInvalid = codeOf(error) === "INVALID_OPTION";
+    if (!(await (isInvalid ? keepOnStep(port, queue, decoded) : queue.remove(key)))) return;
     const core = coreOf(port.node);
     // An incident shows the reason to everybody, and a schema's text may quote the value.
-    const isInvalid = codeOf(error) === "INVALID_OPTION";
     const why = isInvalid ? "its schema has rejected its value" : textOf(error);
     const loss = { target: `the run ${id}`, type: `the committed signal ${name}`, count: 1, why };
     const issues = isInvalid ? { issues: textOf(error) } : {};
     if (core !== undefined)
       countLoss(core, loss, { event: "workflows.signalDropped", runId: id, signal: name, ...issues });
+  }
+}
+
+/** Resolves with false if another orchestrator has taken the signal from the queue. */
+async function keepOnStep(port: SignalsPort, queue: SignalQueue, queued: StoredSignal): Promise<boolean> {
+  const keep = (run: Run): true | Error =>
+    (run.summary.createdMs === queued.createdMs && keepRejectedSignal(run, queued, port.schemas.mayPredate(queued))) ||
+    new OrchestrationError("WORKFLOW_REFUSED", `run ${queued.id} no longer waits for the signal`);
+  try {
+    await port.write(queued.id, { apply: keep, writes: [queue.removal(queued.key)] }); // WQ4
+    return true;
+  } catch (error) {
+    if (codeOf(error) === SIGNAL_TAKEN) return false;
+    if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND"].includes(codeOf(error))) throw error;
+    return await queue.remove(queued.key);
   }
 }
 

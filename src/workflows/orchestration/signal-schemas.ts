@@ -70,10 +70,12 @@ export class SignalSchemas {
   readonly #unstoredMarks = new Set<string>();
   /** When the schema first threw, by the key of the queued signal. */
   readonly #throwingSinceMs = new Map<StoredSignal["key"], number>();
+  readonly #startedMs: number;
   #isServing = false;
 
   constructor(port: SchemasPort) {
     this.#port = port;
+    this.#startedMs = wallMs(port.node.clock);
   }
 
   get hasUnstoredMarks(): boolean {
@@ -128,6 +130,11 @@ export class SignalSchemas {
     // What a schema throws may quote the value. An orchestrator would not report a WrongStateError.
     const why = verdict.hasThrown ? "its schema has thrown an error" : verdict.failure;
     throw new Error(`the signal ${name} for run ${id} stays queued: ${why}`);
+  }
+
+  /** Whether the signal is from before this process, and so may have been valid by the schema of an earlier release. */
+  mayPredate({ sentMs = -Infinity }: QueuedSignal): boolean {
+    return sentMs <= this.#startedMs;
   }
 
   /** Returns for how long the schema has thrown for this signal. */

@@ -7,6 +7,7 @@
  */
 import { advance } from "../../../machines/workflows/advance.js";
 import { signalInTime } from "../../../machines/workflows/control.js";
+import { keepRejectedSignal } from "../../../machines/workflows/rejected-signals.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import { decodeRecord } from "../../../machines/workflows/typed-values.js";
 import { ignoring } from "../../base/mishaps.js";
@@ -32,17 +33,20 @@ export async function applySignalsInTime(
   schemas: SignalSchemas,
 ): Promise<readonly UserWrite[]> {
   const valid: StoredSignal[] = [];
+  const rejected: StoredSignal[] = [];
   for (const stored of await queue.ofRun(run.summary.id)) {
     const queued = decodeRecord(stored);
     if (queued.createdMs !== run.summary.createdMs) continue;
     const checked = await schemas.checkQueued(queued).catch(ignoring("INVALID_OPTION"));
-    if (checked !== null) valid.push({ ...queued, value: checked.value });
+    if (checked === null) rejected.push(queued);
+    else valid.push({ ...queued, value: checked.value });
   }
   const removals: UserWrite[] = [];
   for (const queued of valid) {
     advance(run);
     if (signalInTime(run, queued.name, queued.value, queued) === null) removals.push(queue.removalIfQueued(queued.key));
   }
+  for (const queued of rejected) keepRejectedSignal(run, queued, schemas.mayPredate(queued)); // WQ4
   return removals;
 }
 

@@ -55,6 +55,50 @@ it("checks a signal by the version of its run, and not at all once that is gone"
     expect((await app.workflows.result(id)).steps["approve"]?.result).toEqual({ by: "ada" });
 });
 
+const lenient = reviewWith(z.object({ by: z.string() }));
+const strict = reviewWith(z.object({ by: z.string(), team: z.string() }));
+
+it.for([0, 2 * HOUR_MS])("keeps a committed signal that a stricter schema rejects %i ms later", async (laterMs) => {
+  const { start, connect, logged } = shop(`stricter_${laterMs}`);
+  await using old = await start(lenient);
+  const id = await old.workflows.start("review");
+  await vi.waitUntil(async () => (await old.workflows.get(id)).steps["approve"]?.status === "waiting", PATIENTLY);
+  await old.stop();
+  await using web = await connect();
+  await web.workflows.signal(id, "approved", { by: "MARKER", at: new Date(0) }, { by: "web" });
+  skipTime(laterMs);
+  await using app = await start(strict);
+  await logged("workflows.signalDropped");
+  const step = (await app.workflows.get(id)).steps["approve"];
+  const value = { by: "MARKER", at: new Date(0) };
+  expect(step).toMatchObject({
+    status: "waiting",
+    progress: { rejectedSignal: { name: "approved", value, by: "web" } },
+  });
+  expect(step?.dueMs).toBeUndefined();
+  const { explanation } = await app.workflows.explain(id);
+  expect(explanation).toContain("its schema has rejected a committed signal approved");
+  expect(explanation).not.toContain("MARKER");
+  await app.workflows.updateStep(id, "approve", { status: "completed", result: value });
+  expect((await app.workflows.result(id)).status).toBe("completed");
+});
+
+it("keeps the deadline beside a signal that was invalid when it was sent", async () => {
+  const { start, connect, logged } = shop("invalid");
+  await using app = await start(strict);
+  await using web = await connect();
+  const id = await app.workflows.start("review");
+  await vi.waitUntil(async () => (await app.workflows.get(id)).steps["approve"]?.status === "waiting", PATIENTLY);
+  await web.workflows.signal(id, "approved", { by: 42 });
+  await logged("workflows.signalDropped");
+  expect((await app.workflows.get(id)).steps["approve"]).toMatchObject({
+    dueMs: expect.any(Number) as number,
+    progress: { rejectedSignal: { value: { by: 42 } } },
+  });
+  await web.workflows.signal(id, "approved", { by: "ada", team: "ops" });
+  expect((await app.workflows.result(id)).status).toBe("completed");
+});
+
 it("applies the run's schema to the handle of another version, and to one without a schema", async () => {
   await using app = await shop("handles").start(v2);
   const id = await app.workflows.start("review");
