@@ -54,6 +54,11 @@ export function dependenciesOf(filter: ActorFilter): readonly string[] {
   return keys;
 }
 
+/** A hash of a function's text that comments, spaces and a minifier's names do not change. */
+export function codeHashOf(source: string): number {
+  return hashOf(withoutShortNames(tokensOf(source)));
+}
+
 function findDefinitions({ machine, settings, version }: ActorKind): Definitions {
   const code = new Map<string, string>();
   const add = (key: string, text: string): void => void code.set(key, `${code.get(key) ?? ""}\n${text}`);

@@ -104,14 +104,18 @@ export class FilterQueries {
   async *#rows(filter: ActorFilter & { readonly after?: string }): AsyncGenerator<StoredActor> {
     const { store, clock } = this.#port;
     let { after } = filter;
-    do {
-      const page = await store.scan({ ...filter, limit: PAGE_SIZE, ...(after !== undefined && { after }) });
-      for (const row of page) {
-        if (mustYield(clock)) await yielded("action");
-        yield row;
-      }
-      after = page[PAGE_SIZE - 1]?.id;
-    } while (after !== undefined);
+    try {
+      do {
+        const page = await store.scan({ ...filter, limit: PAGE_SIZE, ...(after !== undefined && { after }) });
+        for (const row of page) {
+          if (mustYield(clock)) await yielded("action");
+          yield row;
+        }
+        after = page[PAGE_SIZE - 1]?.id;
+      } while (after !== undefined);
+    } finally {
+      store.endScan?.();
+    }
   }
 
   /**

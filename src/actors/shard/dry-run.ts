@@ -8,6 +8,7 @@ import { upgradeFindings } from "../statechart/upgrade-findings.js";
 import { computedFieldsOf } from "../filters/current-fields.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
+import { findRename, renameError } from "../renames/renamed-field.js";
 import type { KindStore, StoredActor } from "../state/state.js";
 import { type RejectedInput, rejectedInputs } from "./handoffs/stored-inputs.js";
 import { activate, dueAlways, inspecting, steppedBy, type Surroundings, tooNewReason } from "./residents/activation.js";
@@ -47,6 +48,11 @@ export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunO
       const { id, count } = warnings.get(reason) ?? { id: row.id, count: 0 };
       if (count > 0 || warnings.size < maxProblems) warnings.set(reason, { id, count: count + 1, reason });
     }
+  }
+  const rename = await findRename(kind, store, await store.initialContext.read());
+  if (rename !== null) {
+    const { id, version } = rename.row;
+    if (++counts.failed <= maxProblems) problems.push({ id, version, reason: renameError(kind, rename).message });
   }
   const all = [...versionWarnings(kind.version), ...warnings.values()];
   return { ok: counts.failed === 0, ...counts, problems, warnings: all };

@@ -7,7 +7,7 @@ import type { Decided } from "../../log/decisions.js";
 import { assertToken } from "../../tree/protocol/path.js";
 import { randomId } from "../../base/time/clock.js";
 import { shardCount } from "./names.js";
-import type { ActorState, KindStore, OpenKindOptions } from "./state.js";
+import type { ActorState, ContextRecord, InitialContextStore, KindStore, OpenKindOptions } from "./state.js";
 import { tableKind } from "./tables/table-kind.js";
 import type { TableClaim } from "./tables/table-shard.js";
 
@@ -53,8 +53,14 @@ function newKind(kind: string, options: OpenKindOptions & { shards: number }, cl
   const { shards } = options;
   const identity = randomId(options.random ?? Math.random, 20);
   const latest = new Map<number, MemoryClaim>();
+  let recorded: ContextRecord | null = null;
+  const initialContext: InitialContextStore = {
+    isKindNew: false,
+    read: async () => recorded,
+    write: async (context) => void (recorded = context),
+  };
   return tableKind(
-    { kind, shards, identity, isVolatile: true, isCentral: true, valueBytesMax: VALUE_BYTES_MAX },
+    { kind, shards, identity, initialContext, isVolatile: true, isCentral: true, valueBytesMax: VALUE_BYTES_MAX },
     {
       claim: async (shard, { signal }) => {
         signal?.throwIfAborted();

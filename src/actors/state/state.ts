@@ -55,6 +55,8 @@ export interface KindStore {
    * has claimed, and reads the whole log of each other shard: send it to the owners, with `shards`.
    */
   readonly isCentral: boolean;
+  /** @internal */
+  readonly initialContext: InitialContextStore;
   /** The limit for one actor (snapshot, note, states, tags and index together) and for one message. */
   readonly valueBytesMax: number;
   /**
@@ -79,11 +81,29 @@ export interface KindStore {
   list(query: PageQuery, options?: StateWaitOptions): Promise<readonly ActorSummary[]>;
   /** As `list`, with snapshots. For the dry run of a migration. Later pages may be as old as the first. */
   scan(query: PageQuery): Promise<readonly StoredActor[]>;
+  /** @internal Frees what a scan holds for its next page. Call it if you stop before the last page. */
+  endScan?(): void;
   count(filter?: ActorFilter, options?: StateWaitOptions): Promise<ActorCounts>;
   /** @internal Returns the named counters by shard. A counter that was never set is left out. */
   counters(shards: readonly number[], names: readonly string[]): Promise<CountersByShard>;
   /** Returns the latest dead letters, newest first. */
   deadLetters(query: DeadLetterQuery, options?: StateWaitOptions): Promise<readonly DeadLetter[]>;
+}
+
+/** What the latest release that has hosted a kind says of its initial context. */
+export interface ContextRecord {
+  /** The names of the fields, sorted. */
+  readonly fields: readonly string[];
+  /** A hash of `migrate`; 0 if the kind has none. */
+  readonly migrateHash: number;
+}
+
+export interface InitialContextStore {
+  /** True if this opening has created the kind, which then has neither a record nor actors. */
+  readonly isKindNew: boolean;
+  /** Resolves with null if no host has written a record. It may be as old as the opening of the kind. */
+  read(): Promise<ContextRecord | null>;
+  write(record: ContextRecord, options?: StateWaitOptions): Promise<void>;
 }
 
 type CountersByShard = ReadonlyMap<number, ReadonlyMap<string, number>>;

@@ -191,7 +191,12 @@ describe("the check", () => {
   });
 
   it.for<[string, object, object, string]>([
-    ["a new computed field", { context: { a: 1 } }, { context: () => ({ at: Date.now() }) }, "lacks the field at"],
+    [
+      "a new computed field",
+      { context: { a: 1 } },
+      { context: () => ({ a: 1, at: Date.now() }) },
+      "lacks the field at",
+    ],
     ["a new field from the input", {}, { context: ({ input }: Spawning) => ({ by: input.name.trim() }) }, "field by"],
     ["a new child at entry", {}, entry({}), "spawns mailer"],
     ["a removed invoke", open({ invoke: { src: "mailer" } }), open({}), "no longer invoked"],

@@ -52,6 +52,16 @@ export function conformsToActorState(stateOf: StateOf): void {
     expect([await page(1), await page(6), await page(99)]).toEqual([[2], [2, 3], [2, 3, 4]]);
   });
 
+  it("replaces the record of the initial context", async () => {
+    const { kind, elsewhere } = await stage();
+    expect(await kind.initialContext.read()).toBeNull();
+    await kind.initialContext.write({ fields: ["a", "b"], migrateHash: 0 });
+    await kind.initialContext.write({ fields: ["b", "migrate", "ü"], migrateHash: 2 ** 48 });
+    const { initialContext } = await elsewhere();
+    expect(await initialContext.read()).toEqual({ fields: ["b", "migrate", "ü"], migrateHash: 2 ** 48 });
+    expect(initialContext.isKindNew).toBe(false);
+  });
+
   it("reads the counters of a shard without a claim", async () => {
     const { shard, elsewhere } = await stage();
     await shard.commit({ counters: new Map(Object.entries({ a: 2 ** 48, b: -1, c: 3 })) });

@@ -13,6 +13,7 @@ import { checkHandoffServices } from "../../handoffs/services.js";
 import { type ActorKind, checkKind } from "../../kind/actor-kind.js";
 import type { ShardLimits, ShardObserver } from "../../shard/ports.js";
 import type { ActorState, KindStore } from "../../state/state.js";
+import { rejectRenames } from "../../renames/start-check.js";
 import { checkState } from "../../state/check-state.js";
 import { prepareHistory } from "../history.js";
 import { withOfflineAdvice } from "../offline-site.js";
@@ -129,6 +130,7 @@ export class Hosts {
           await Promise.all([
             ...stores.map((store) => proveWritable(store, signal)),
             ...kinds.map((kind, place) => prepareHistory(kind, stores[place] as KindStore)),
+            rejectRenames(kinds, stores, signal),
           ]);
           signal.throwIfAborted();
           for (const [place, kind] of kinds.entries()) {

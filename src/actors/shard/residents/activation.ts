@@ -130,7 +130,8 @@ function misfitReason({ settings, version }: ActorKind, misfit: string, isOlder:
   return `${reason}; migrate did not run, because the machine's version is unchanged (${version || "none"})`;
 }
 
-function migrate({ settings }: ActorKind, stored: DecodedSnapshot, from: string): DecodedSnapshot {
+/** @throws if `migrate` fails */
+export function migrate({ settings }: ActorKind, stored: DecodedSnapshot, from: string): DecodedSnapshot {
   if (settings.migrate === undefined) return stored;
   try {
     const root = settings.migrate(stored.root as StoredSnapshot, from);

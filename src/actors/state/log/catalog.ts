@@ -1,4 +1,4 @@
-/** The log that records each kind's number of shards and identity. A process leads it only to add a kind. */
+/** The log that records each kind's shards, identity and initial context. A process leads it only for a change. */
 import type { Tables } from "../../../../machines/state/log-machine.js";
 import type { Deadline } from "../../../base/async/deadline.js";
 import { TermOverError } from "../../../base/errors.js";
@@ -6,31 +6,53 @@ import { replayLog } from "../../../log/backup/image.js";
 import type { Decided } from "../../../log/decisions.js";
 import { elect, type ElectOptions } from "../../../log/elect.js";
 import type { Log } from "../../../log/log.js";
+import type { ContextRecord } from "../state.js";
 import { assertUsable, headerChanges } from "./format.js";
 import { catalogLog, shardLogs } from "./names.js";
 
 const KINDS = "kinds";
+/** Kind to `ContextRecord`. Release 0.13.0 ignores this table. */
+const CONTEXTS = "contexts";
 
 export interface KindRecord {
   readonly shards: number;
   readonly identity: string;
 }
 
-/** Returns the record of a kind, after storing `proposed` if there is none (AST4). */
-export async function recordKind(
-  kind: string,
-  proposed: KindRecord,
-  { prefix, deadline, ...options }: ElectOptions & { readonly prefix: string; readonly deadline: Deadline },
-): Promise<KindRecord> {
+export interface CatalogOptions extends ElectOptions {
+  readonly prefix: string;
+  readonly deadline: Deadline;
+}
+
+interface OpenedKind extends KindRecord {
+  readonly context: ContextRecord | null;
+}
+
+/** Returns the records of a kind, after storing `proposed` if there is none (AST4). */
+export async function recordKind(kind: string, proposed: KindRecord, options: CatalogOptions): Promise<OpenedKind> {
+  const { log, prefix, deadline } = options;
   const name = catalogLog(prefix);
-  const decide = (tables: Tables): Decided<KindRecord> => {
+  const decide = (tables: Tables): Decided<OpenedKind> => {
     assertUsable(name, tables, 0);
     const recorded = tables.get(KINDS, kind) as KindRecord | undefined;
-    if (recorded !== undefined) return { result: recorded };
-    return { changes: [...headerChanges(tables, 0), { table: KINDS, key: kind, value: proposed }], result: proposed };
+    const context = (tables.get(CONTEXTS, kind) as ContextRecord | undefined) ?? null;
+    if (recorded !== undefined) return { result: { ...recorded, context } };
+    const changes = [...headerChanges(tables, 0), { table: KINDS, key: kind, value: proposed }];
+    return { changes, result: { ...proposed, context } };
   };
-  const read = decide((await replayLog(options.log, name, { deadline })).replica.tables);
-  if (read.changes === undefined) return read.result;
+  const read = decide((await replayLog(log, name, { deadline })).replica.tables);
+  return read.changes === undefined ? read.result : await asLeader(decide, options);
+}
+
+export function recordContext(kind: string, context: ContextRecord, options: CatalogOptions): Promise<void> {
+  return asLeader(() => ({ changes: [{ table: CONTEXTS, key: kind, value: context }], result: undefined }), options);
+}
+
+async function asLeader<Result>(
+  decide: (tables: Tables) => Decided<Result>,
+  { prefix, deadline, ...options }: CatalogOptions,
+): Promise<Result> {
+  const name = catalogLog(prefix);
   await using election = elect(name, options);
   for (;;) {
     const next = await deadline.race(election.next());

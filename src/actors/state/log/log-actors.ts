@@ -8,9 +8,9 @@ import { assertToken } from "../../../tree/protocol/path.js";
 import { randomId } from "../../../base/time/clock.js";
 import { realClock } from "../../../base/time/real-clock.js";
 import { shardCount } from "../names.js";
-import type { ActorState, KindStore, OpenKindOptions } from "../state.js";
+import type { ActorState, InitialContextStore, KindStore, OpenKindOptions } from "../state.js";
 import { tableKind } from "../tables/table-kind.js";
-import { isRecorded, recordKind } from "./catalog.js";
+import { isRecorded, recordContext, recordKind } from "./catalog.js";
 import { type Candidacy, LogShards } from "./log-shards.js";
 import { type ActorLogOptions, catalogLog, DEFAULT_PREFIX, DEFAULT_SHARDS } from "./names.js";
 
@@ -70,12 +70,21 @@ class LogActors implements ActorState {
     const [log, closed] = [this.#log, this.#closed.signal];
     const proposed = { shards: shardCount(wanted), identity: randomId(random, 20) };
     using deadline = deadlineOf(wait, { clock, signal: closed, what: `the read of the log ${catalogLog(prefix)}` });
-    const { shards, identity } = await recordKind(kind, proposed, { log, clock, random, prefix, deadline });
+    const catalog = { log, clock, random, prefix };
+    const { shards, identity, context } = await recordKind(kind, proposed, { ...catalog, deadline });
+    const initialContext: InitialContextStore = {
+      isKindNew: identity === proposed.identity,
+      read: () => Promise.resolve(context),
+      write: async (changed, limits = {}) => {
+        using writing = deadlineOf(limits, { clock, signal: closed, what: `a write to the log ${catalogLog(prefix)}` });
+        await recordContext(kind, changed, { ...catalog, deadline: writing });
+      },
+    };
     const isVolatile = processOfLog(log) !== undefined;
     const valueBytesMax = log.recordBytesMax - RECORD_RESERVE_BYTES;
     const candidacies = this.#candidacies;
     return tableKind(
-      { kind, shards, identity, isVolatile, isCentral: false, valueBytesMax },
+      { kind, shards, identity, isVolatile, isCentral: false, valueBytesMax, initialContext },
       new LogShards({ log, prefix, kind, shards, readTimeoutMs, clock, random, candidacies, closed }),
     );
   }

@@ -14,6 +14,7 @@ import { ClaimStatements } from "./claim-statements.js";
 import { HISTORY_LEDGER } from "./history-schema.js";
 import { prepareHistory } from "./history.js";
 import { INBOX_LEDGER } from "./inbox-schema.js";
+import { ContextRecords } from "./context-records.js";
 import { KindRecords } from "./kind-records.js";
 import { PostWriter } from "./post-writer.js";
 import { PostgresKind } from "./postgres-kind.js";
@@ -78,6 +79,7 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     write: (group) => announce(sql, group),
   });
   const kinds = new KindRecords(sql);
+  const contexts = new ContextRecords(sql);
   /** Kinds that are hosted together share one check. */
   let preparingHistory: Promise<void> | null = null;
   const claims = new Set<ShardStore>();
@@ -90,6 +92,11 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     const row = await withDeadline(wait, { clock, what }, () => kinds.record(proposed));
     return new PostgresKind({
       ...row,
+      initialContext: {
+        isKindNew: row.identity === proposed.identity,
+        read: () => contexts.read(kind),
+        write: (context) => contexts.write({ kind, ...context }),
+      },
       sql,
       checksOf,
       announcements,

@@ -12,6 +12,7 @@ import type {
   CommitOutcome,
   DeadLetter,
   DeadLetterQuery,
+  InitialContextStore,
   KindStore,
   PageQuery,
   PresenceRecord,
@@ -36,6 +37,7 @@ export interface PostgresKindOptions {
   readonly kind: string;
   readonly shards: number;
   readonly identity: string;
+  readonly initialContext: InitialContextStore;
   /** Commits in flight at a time, and as many reads. */
   readonly lanes: number;
   readonly clock: Clock;
@@ -51,6 +53,7 @@ export class PostgresKind implements KindStore {
   readonly kind: string;
   readonly shards: number;
   readonly identity: string;
+  readonly initialContext: InitialContextStore;
   readonly isVolatile = false;
   readonly isCentral = true;
   readonly valueBytesMax = 16_000_000;
@@ -66,6 +69,7 @@ export class PostgresKind implements KindStore {
     this.#queries = new KindQueries(options.sql, options.kind);
     this.shards = options.shards;
     this.identity = options.identity;
+    this.initialContext = options.initialContext;
     this.#options = options;
     this.#claiming = new ShardClaims(options.sql, options.kind, options.lanes);
   }

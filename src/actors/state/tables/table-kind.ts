@@ -27,7 +27,10 @@ import {
 import { Smallest } from "./smallest.js";
 import { type TableClaim, TableShard } from "./table-shard.js";
 
-export type KindFacts = Pick<KindStore, "kind" | "shards" | "identity" | "isVolatile" | "isCentral" | "valueBytesMax">;
+export type KindFacts = Pick<
+  KindStore,
+  "kind" | "shards" | "identity" | "isVolatile" | "isCentral" | "valueBytesMax" | "initialContext"
+>;
 
 export interface ShardSource {
   claim(shard: number, options: WaitOptions): Promise<TableClaim>;
@@ -67,6 +70,7 @@ export function tableKind(facts: KindFacts, source: ShardSource): KindStore {
       if (page.length < query.limit) copies.clear();
       return page;
     },
+    endScan: () => copies.clear(),
     count: (filter = {}) => count(visit, filter),
     counters: async (shards, names) => {
       const byShard = new Map<number, ReadonlyMap<string, number>>();
