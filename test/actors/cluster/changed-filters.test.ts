@@ -180,7 +180,9 @@ it("reads only a few rows at a start with the same code", async () => {
 
 it("keeps the definition of a field beside a new one, and under other minified names", () => {
   const definitions = (source: string) =>
-    definitionsOf(order({ index: Object.assign((view: never) => byCustomer(view), { toString: () => source }) }));
+    definitionsOf(
+      order({ index: Object.assign((view: { context: Context }) => byCustomer(view), { toString: () => source }) }),
+    );
   const before = definitions("({context:e})=>({customer:e.customer})");
   const after = definitions("({context:t,value:n})=>({customer:t.customer,state:n})");
   expect([...after]).toEqual(expect.arrayContaining([...before]));
