@@ -15,6 +15,7 @@ import { OrchestrationError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { countLoss } from "../../events/counted-losses.js";
+import { incidentLog, type IncidentsPort } from "../../inspection/operating/incidents.js";
 import type { Endpoint } from "../../node-api/node.js";
 import { pendingCheck, type SignalValue } from "../definition/checked-signal.js";
 import { wallMs } from "../execution/waiting.js";
@@ -100,7 +101,8 @@ async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSig
     if (codeOf(error) === SIGNAL_TAKEN) return;
     if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND", "INVALID_OPTION"].includes(codeOf(error))) throw error;
     const isInvalid = codeOf(error) === "INVALID_OPTION";
-    if (!(await (isInvalid ? keepOnStep(port, queue, decoded) : queue.remove(key)))) return;
+    if (isInvalid && (await keepOnStep(port, queue, decoded))) return reportKept(port, decoded, textOf(error));
+    if (!(await queue.remove(key))) return;
     const core = coreOf(port.node);
     // An incident shows the reason to everybody, and a schema's text may quote the value.
     const why = isInvalid ? "its schema has rejected its value" : textOf(error);
@@ -111,7 +113,7 @@ async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSig
   }
 }
 
-/** Resolves with false if another orchestrator has taken the signal from the queue. */
+/** Resolves with false if no step waits for the signal any more, or if another orchestrator has taken it. */
 async function keepOnStep(port: SignalsPort, queue: SignalQueue, queued: StoredSignal): Promise<boolean> {
   const keep = (run: Run): true | Error =>
     (run.summary.createdMs === queued.createdMs && keepRejectedSignal(run, queued, port.schemas.mayPredate(queued))) ||
@@ -120,10 +122,19 @@ async function keepOnStep(port: SignalsPort, queue: SignalQueue, queued: StoredS
     await port.write(queued.id, { apply: keep, writes: [queue.removal(queued.key)] }); // WQ4
     return true;
   } catch (error) {
-    if (codeOf(error) === SIGNAL_TAKEN) return false;
-    if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND"].includes(codeOf(error))) throw error;
-    return await queue.remove(queued.key);
+    if ([SIGNAL_TAKEN, "WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND"].includes(codeOf(error))) return false;
+    throw error;
   }
+}
+
+/** Nothing is lost, so the log gets no warning. The incident tells an operator to decide. */
+function reportKept({ node }: SignalsPort, { id, name }: QueuedSignal, issues: string): void {
+  const core = coreOf(node);
+  if (core === undefined) return;
+  const text = `the run ${id} keeps the committed signal ${name} unapplied: its schema has rejected its value`;
+  core.log.info({ event: "workflows.signalDropped", path: core.path, runId: id, signal: name, issues }, text);
+  const owner = core.owner as IncidentsPort | null;
+  if (owner !== null && "uplink" in owner) incidentLog.need(owner).note("failure", core.path, text);
 }
 
 /** A signal does not wait for its check once its run is cancelled or deleted. */

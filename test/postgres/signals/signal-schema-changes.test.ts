@@ -25,7 +25,7 @@ beforeAll(async () => {
 
 function shop(schema: string) {
   const { logger, warnings } = recorder();
-  const options = { name: "shop", storage, schema, logger };
+  const options = { name: "shop", storage, schema, logger: { ...logger, info: logger.warn.bind(logger) } };
   return {
     start: (...definitions: DeclaredWorkflow[]) => startApp({ ...options, workflows: { definitions } }),
     connect: () => connectApp(options),

@@ -26,7 +26,7 @@ beforeAll(async () => {
 
 function shop(schema: string) {
   const { logger, warnings } = recorder();
-  const options = { name: "shop", storage, schema, logger };
+  const options = { name: "shop", storage, schema, logger: { ...logger, info: logger.warn.bind(logger) } };
   return {
     declaring: () => startApp({ ...options, workflows: { definitions: [review] } }),
     lacking: () => startApp({ ...options, workflows: {} }),
