@@ -20,6 +20,8 @@ export interface ReplicaLife {
   /** Whether the replica drains or stops, and so takes nothing new that another replica can take. */
   readonly isLeaving: boolean;
   readonly invocations: WorkGate;
+  /** Of task handlers and step executors. */
+  readonly handlers: WorkGate;
   /** Calls the listener in each new phase. Returns a function that unregisters. */
   onPhase(listener: () => void): () => void;
   /** Reports that the process has had the signal to end. */

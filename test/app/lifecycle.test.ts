@@ -197,6 +197,27 @@ describe("a start that reaches its time limit", () => {
   });
 });
 
+it.for([
+  [2_000, "completed"],
+  [4_000, "failed"],
+] as const)(
+  "the time limit of a step that takes %i ms counts from the end of the replica's start",
+  async ([ms, status]) => {
+    const fleet = new Fleet();
+    const { clock } = fleet.world;
+    const definitions = [{ name: "bill", steps: [{ id: "pdf", timeoutMs: 3_000 }] }];
+    const start = ({ path, transport, random, clock: own }: StartContext) =>
+      sleep(clock, 10_000).then(() => createNode({ path, transport, clock: own, random }));
+    const workflows = { definitions, executors: { pdf: () => sleep(clock, ms) } };
+    const { member, started } = fleet.launch(() => [{ id: "pdf", start }], { workflows });
+    await fleet.world.run(2_000);
+    const id = await fleet.settle(member.workflows.start("bill"));
+    await fleet.settle(started);
+    await fleet.world.run(5_000);
+    expect(await fleet.settle(member.workflows.get(id))).toMatchObject({ status });
+  },
+);
+
 it("a replica that stops during its children's start runs no step that has waited for them", async () => {
   const fleet = new Fleet();
   let steps = 0;

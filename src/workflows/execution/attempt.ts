@@ -7,6 +7,7 @@ import type { Step } from "../../../machines/workflows/step.js";
 import { formerChildrenOf } from "../../../machines/workflows/unknown-outcome.js";
 import { WrongStateError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
+import type { WorkGate } from "../../node-api/replica-life.js";
 import type { Endpoint } from "../../node-api/node.js";
 import { intervalNow } from "../../base/time/manual-clock.js";
 import type { HandoffMessage } from "../handoff/schema.js";
@@ -58,7 +59,8 @@ export class Attempt implements Surroundings {
   isLate = false;
   /** When its step's record says that it times out, in milliseconds since 1970. */
   readonly alarmMs: number;
-  readonly #started: { readonly wallMs: number; readonly monotonicMs: number };
+  /** Null while it waits for its replica's start. */
+  #started: { readonly wallMs: number; readonly monotonicMs: number } | null;
   readonly #port: AttemptPort;
   readonly #child: Step["child"];
   /** Most executors never ask for it, and it costs as much as all the rest. */
@@ -81,7 +83,16 @@ export class Attempt implements Surroundings {
   /** When it began in this process, in milliseconds since 1970. It moves back with a wall clock that is set back. */
   get startedMs(): number {
     const { clock } = this.#port.node;
+    if (this.#started === null) return wallMs(clock);
     return Math.min(this.#started.wallMs, Math.ceil(wallMs(clock) - (intervalNow(clock) - this.#started.monotonicMs)));
+  }
+
+  /** Waits for a closed gate. The attempt begins only afterwards, so the wait does not count against its `timeoutMs`. */
+  async waitAt(gate: WorkGate): Promise<void> {
+    const { clock } = this.#port.node;
+    this.#started = null;
+    await new Promise<void>((resolve) => gate.onOpen(resolve));
+    this.#started = { wallMs: wallMs(clock), monotonicMs: intervalNow(clock) };
   }
 
   get id(): string {

@@ -16,6 +16,8 @@ import type { Step } from "../../../machines/workflows/step.js";
 import { sleep } from "../../base/async/sleep.js";
 import { isManual } from "../../base/time/manual-clock.js";
 import type { Endpoint } from "../../node-api/node.js";
+import { replicaContextOf } from "../../node-api/replica-context.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { toStepError } from "../definition/step-error.js";
 import { Attempt, type AttemptPort } from "../execution/attempt.js";
 import type { AbortReason } from "../execution/executor.js";
@@ -170,8 +172,9 @@ export class RunAttempts {
 
   async #perform(attempt: Attempt, step: Step): Promise<void> {
     this.byStep.set(step.id, attempt);
-    if (step.vertex.kind === "local" && mustYield(this.#port.clock)) {
-      await yielded("step", attempt.alarmMs - wallMs(this.#port.clock));
+    const wait = step.vertex.kind === "local" ? this.#waitBeforeExecutor(attempt) : null;
+    if (wait !== null) {
+      await wait;
       if (attempt.isOver) return;
       if (attempt.isHalted)
         return this.#end(attempt, { status: "unrunnable", reason: HALTED_IN_WAIT, isWithdrawn: true });
@@ -184,6 +187,14 @@ export class RunAttempts {
     const isOverdue = step.isDetached && !attempt.isOver && attempt.alarmMs <= wallMs(this.#port.clock);
     if ((isOverdue && !(await this.#isInTime(attempt, step))) || attempt.isOver) return;
     this.#end(attempt, outcome);
+  }
+
+  /** Waits for the replica's start, or for a later event-loop iteration. Returns null if the executor can start now. */
+  #waitBeforeExecutor(attempt: Attempt): Promise<unknown> | null {
+    const { node, clock } = this.#port;
+    const gate = replicaContextOf(coreOf(node))?.life.handlers;
+    if (gate?.isOpen === false) return attempt.waitAt(gate);
+    return mustYield(clock) ? yielded("step", attempt.alarmMs - wallMs(clock)) : null;
   }
 
   #end(attempt: Attempt, outcome: AttemptOutcome): void {
