@@ -7,7 +7,7 @@ import { memoryActors } from "../../../src/actors/state/memory.js";
 import { recorder } from "../../app/shop.js";
 import { Fleet } from "../../app/singletons/singleton-fleet.js";
 import { MemoryInbox } from "../memory-inbox.js";
-import { Cluster, range, SHARDS } from "./kit.js";
+import { Cluster, type ClusterOptions, range, SHARDS } from "./kit.js";
 
 const IDS = range(16).map((place) => `o${place}`);
 const ORDER = ["note", "refund", "note"];
@@ -20,8 +20,8 @@ function orderKind(types: readonly string[], config: object = {}, options: Actor
   return actorKind("order", machine, options);
 }
 
-async function shop(oldKind = orderKind(["note"])) {
-  const cluster = new Cluster();
+async function shop(oldKind = orderKind(["note"]), options: ClusterOptions = {}) {
+  const cluster = new Cluster(options);
   const inbox = new MemoryInbox(SHARDS);
   const log = recorder();
   const withPosts = (name: string): ActorState => ({
@@ -84,7 +84,7 @@ describe("a new event is applied once and in order by the new machine", () => {
   });
 
   it("if its host sends it as soon as it is admitted", async () => {
-    const { host, seen, sendAll } = await shop();
+    const { host, seen, sendAll } = await shop(undefined, { network: { minDelayMs: 20, maxDelayMs: 20 } });
     const node = await host("new", orderKind(["note", "refund"]));
     await sendAll(["refund"], actors(node).of("order"));
     expect(await seen()).toEqual(IDS.map(() => ["refund"]));
