@@ -178,6 +178,17 @@ it("reads only a few rows at a start with the same code", async () => {
   expect(index.mock.calls.length).toBeLessThan(100);
 });
 
+it("relies on an unchanged field of a large kind without marks, and computes a new one", async () => {
+  const index = vi.fn((view: { context: Context }) => ({ ...byCustomer(view), isFree: view.context.cents === 0 }));
+  const { cluster, start } = await shop(5_000, order({ index: byCustomer }), { hasMarks: false });
+  const orders = await start(order({ index }));
+  await cluster.world.run(20_000);
+  expect((await cluster.settle(orders.count({ index: { isFree: false } }))).total).toBe(4_999);
+  index.mockClear();
+  expect((await cluster.settle(orders.count(ADA))).total).toBe(2_500);
+  expect(index).not.toHaveBeenCalled();
+});
+
 it("keeps the definition of a field beside a new one, and under other minified names", () => {
   const definitions = (source: string) =>
     definitionsOf(
