@@ -72,6 +72,11 @@ test("a step that runs twice breaks the rule", () => {
   expect(violationsIn([at(13_000, STEP, "r0"), at(16_000, STEP)])).toContain("run ship ran 2 times");
 });
 
+test("a checkpoint that runs twice breaks the rule", () => {
+  const ran = { type: "checkpointRan", id: "survey", sinceMs: 11_000, name: "plan" } as const;
+  expect(violationsIn([at(13_000, ran, "r0"), at(16_000, ran)])).toContain("survey plan ran 2 times");
+});
+
 test("a process may fail its own calls after its SIGTERM, and any process may log at info", () => {
   const rejected = at(13_000, { type: "rejected", code: "LEASE_LOST" }, "r0");
   expect(violationsIn([rejected, at(13_000, { type: "logged", event: "node.stopping", message: "" })])).toEqual([]);

@@ -85,7 +85,8 @@ function* checkWork(history: History): Iterable<Finding> {
     const records = group.map(({ start }) => start);
     yield group.length === 1 ? held(situation) : broken(situation, `${name} ran ${group.length} times`, records);
   }
-  for (const execution of [...history.executions, ...history.surveyExecutions]) {
+  // A stop hands a survey over between two checkpoints. If it cuts one short, that checkpoint runs twice.
+  for (const execution of history.executions) {
     const { start, abort } = execution;
     if (isCutByStop(history, execution)) yield broken(situation, `a stop aborted ${start.work}`, [start, abort]);
   }
