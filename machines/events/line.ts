@@ -31,6 +31,8 @@ export interface Pause {
   readonly count: number;
   readonly kind: HindranceKind;
   readonly why: string;
+  /** They wait for a node that stops or drains. Replies may still be sent, because it takes those. */
+  readonly isOfStop: boolean;
 }
 
 export interface Size {
@@ -104,6 +106,15 @@ function quartersUsed({ unconfirmedPosts, unconfirmedBytes }: Line): number {
   return Math.floor(4 * Math.max(unconfirmedPosts / WINDOW_POSTS, unconfirmedBytes / WINDOW_BYTES));
 }
 
+/** How many of these posts for one target a node that ends may send in spite of a pause, and stay within EVL3. */
+export function lastPostsMax(posts: readonly { readonly bytes: number }[]): number {
+  // One window may have been on its way when the pause began.
+  const windows = WINDOWS_AFTER_PAUSE_MAX - 1;
+  let bytes = 0;
+  const firstTooLarge = posts.findIndex((post) => (bytes += post.bytes) > windows * WINDOW_BYTES);
+  return Math.min(windows * WINDOW_POSTS, firstTooLarge === -1 ? posts.length : firstTooLarge);
+}
+
 /** The post was acknowledged, has come back, or was given up. */
 export function noteSettled(line: Line, bytes: number): void {
   line.unconfirmedPosts--;
@@ -138,17 +149,17 @@ export function mayHaveHeldMore({ isPeerRelay, sentUntilMs }: Line, heardAtMs: n
 
 // Receiving
 
-/** What to do with a post that has arrived (EVL1, EVL3). */
+/** What to do with a post that has arrived (EVL1, EVL3). `bytes` is null for replies, which may pass a pause. */
 export function judgeArrival(
   line: Line,
   { number, path }: { readonly number: number; readonly path: string },
-  bytes: number,
+  bytes: number | null,
 ): "take" | "known" | "endSession" {
   if (number <= line.takenNumber) return "known";
   const kept = line.kept.size === 0 ? undefined : line.kept.get(path);
-  if (kept?.told) {
+  if (kept?.told && (bytes !== null || !kept.told.isOfStop)) {
     kept.postsSincePause++;
-    kept.bytesSincePause += bytes;
+    kept.bytesSincePause += bytes ?? 0;
     const windows = Math.max(kept.postsSincePause / WINDOW_POSTS, kept.bytesSincePause / WINDOW_BYTES);
     if (windows > WINDOWS_AFTER_PAUSE_MAX) return "endSession";
   }
@@ -167,10 +178,12 @@ export function keep(line: Line, target: string, { count, bytes }: Size): boolea
 }
 
 /** Returns what to tell the peer of the events that wait for this reason, or null if it knows enough (EVL2). */
-export function pauseToTell(line: Line, target: string, { kind, why }: Omit<Pause, "count">): Pause | null {
+export function pauseToTell(line: Line, target: string, cause: Omit<Pause, "count">): Pause | null {
   const kept = line.kept.get(target);
-  if (kept === undefined || (kept.told?.kind === kind && kept.told.count >= kept.count)) return null;
-  kept.told = { count: kept.count, kind, why };
+  if (kept === undefined) return null;
+  const { told } = kept;
+  if (told?.kind === cause.kind && told.isOfStop === cause.isOfStop && told.count >= kept.count) return null;
+  kept.told = { count: kept.count, ...cause };
   return kept.told;
 }
 

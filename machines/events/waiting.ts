@@ -7,7 +7,6 @@ import type { HindranceKind } from "../node/hindrance.js";
 const MIB = 1_024 * 1_024;
 
 const LANE_EVENTS_MAX = 131_072;
-const ABSENT_EVENTS_MAX = 10_000;
 const LANE_BYTES_MAX = 64 * MIB;
 const THREAD_BYTES_MAX = 256 * MIB;
 /** The rest is kept for targets that take their events, so that absent ones cannot block those. */
@@ -28,9 +27,8 @@ export interface Backlog {
   readonly threadBytes: number;
 }
 
-export function eventsMaxOf({ isCounted, hindrance }: Backlog): number {
-  if (!isCounted) return Infinity;
-  return hindrance?.kind === "absent" ? ABSENT_EVENTS_MAX : LANE_EVENTS_MAX;
+export function eventsMaxOf({ isCounted }: Backlog): number {
+  return isCounted ? LANE_EVENTS_MAX : Infinity;
 }
 
 /** Returns why no further event may wait, or null if one may. */

@@ -27,7 +27,7 @@ export interface ClientView {
 }
 
 /** What the root does for clients as it does for children. */
-type Inbox = Pick<ChildrenPort, "deliver" | "isCoordinating" | "requestCredit">;
+type Inbox = Pick<ChildrenPort, "deliver" | "isCoordinating" | "requestCredit" | "metPredecessorsChild">;
 
 class ClientLinks extends Children {
   override get path(): string {
@@ -56,6 +56,7 @@ export class ClientDesk implements ChildrenPort {
   /** Runs only while there are clients. */
   readonly #alarm = new Alarm(this);
   #dueAtMs = Infinity;
+  #hasLeft = false;
 
   constructor(core: NodeCore, inbox: Inbox) {
     this.#core = core;
@@ -77,14 +78,17 @@ export class ClientDesk implements ChildrenPort {
     if (connected) for (const link of this.links.open()) link.channel?.reconnected();
   }
 
-  /** The root has ended: its clients look for the next one. */
+  /** Tells the clients, once, to look for the next root. */
+  leave(why: string, lastWord: { readonly hasAnswered: boolean }): void {
+    if (!this.#hasLeft) for (const link of this.links.open()) this.links.sendLeaving(link, why, lastWord);
+    this.#hasLeft = true;
+  }
+
+  /** The root has ended. */
   close(why: string): void {
     this.#alarm.stop();
     this.links.endCalls(why);
-    for (const link of this.links.open()) {
-      link.send({ kind: "shutdown.leaving", seq: 0, reason: why });
-      link.channel?.flush();
-    }
+    this.leave(why, { hasAnswered: false });
     this.links.close();
   }
 
@@ -154,6 +158,10 @@ export class ClientDesk implements ChildrenPort {
 
   isCoordinating(): boolean {
     return this.#inbox.isCoordinating();
+  }
+
+  metPredecessorsChild(): void {
+    this.#inbox.metPredecessorsChild();
   }
 
   takesOffers(): boolean {

@@ -12,7 +12,10 @@ export const clientDesk = perNode((root: NodeParts) => new ClientDesk(root.core,
 
 export const CLIENTS: Feature = {
   began(node) {
-    if (node.isRoot) clientDesk.need(node).links.listen();
+    if (!node.isRoot) return;
+    const { links } = clientDesk.need(node);
+    links.calledAtMs = node.core.now();
+    links.listen();
   },
   connectionChanged: (node, { connected }) => clientDesk.of(node)?.connectionChanged(connected),
   linkBesideChildren(node, target) {
@@ -21,5 +24,8 @@ export const CLIENTS: Feature = {
     return clientDesk.of(node)?.links.get(rest) ?? refused("UNKNOWN_CHILD", `there is no client ${rest}`);
   },
   endCalls: (node, why, crashes) => clientDesk.of(node)?.links.endCalls(why, crashes),
+  farewell(node) {
+    if (node.ending.hasAnswered) clientDesk.of(node)?.leave("the root has ended", { hasAnswered: true });
+  },
   closed: (node) => clientDesk.of(node)?.close("the root has ended"),
 };

@@ -85,8 +85,9 @@ export class EventLine implements SessionEvents {
 
   // Sending
 
-  /** Why no post for this target can be sent now. Call it only while the line is open. */
-  hindranceFor(target: string): Hindrance | undefined {
+  /** Why the post cannot be sent now. Call it only while the line is open. */
+  hindranceFor(post: Post): Hindrance | undefined {
+    const { path: target } = post;
     const { core } = this.#port.node;
     const end = this.#end as LineEnd;
     const channel = end.channel as Channel;
@@ -101,9 +102,17 @@ export class EventLine implements SessionEvents {
       return { kind: "silent", why: end.absence || `${this.peer} does not answer`, whenOver }; // EVL5
     }
     const pause = this.state.pauses.size === 0 ? undefined : this.state.pauses.get(target);
-    if (pause !== undefined) return { kind: pause.kind, why: pause.why, whenOver: this.#wakersOf(target).add }; // EVL2
+    if (pause !== undefined && !(pause.isOfStop && hasReplies(post)))
+      return { kind: pause.kind, why: pause.why, isOfStop: pause.isOfStop, whenOver: this.#wakersOf(target).add }; // EVL2
     if (!rules.isWindowFull(this.state) && !channel.isBackedUp) return undefined;
     return { kind: "busy", why: `the line to ${this.peer} is full`, whenOver };
+  }
+
+  /** Whether the peer is there to take the posts of a node that ends, whatever pauses it has asked for. */
+  get takesLastPosts(): boolean {
+    const channel = this.#channel;
+    if (channel === null || this.#isPeerLeaving || this.#mustRepeat || !channel.isFullPeer) return false;
+    return this.#end?.isLocal === true || (this.#port.node.core.options.transport.connected && !channel.isOverdue);
   }
 
   #wakersOf(target: string): Wakers {
@@ -185,8 +194,9 @@ export class EventLine implements SessionEvents {
 
   // What the peer says
 
-  hearWaiting({ path, count, hindrance, reason }: WaitingMessage): void {
-    const pause = { count, kind: HINDRANCE_KINDS[hindrance] ?? "busy", why: reason.slice(0, REASON_LENGTH_MAX) };
+  hearWaiting({ path, count, hindrance, reason, isOfStop = false }: WaitingMessage): void {
+    const why = reason.slice(0, REASON_LENGTH_MAX);
+    const pause = { count, kind: HINDRANCE_KINDS[hindrance] ?? "busy", why, isOfStop };
     if (!rules.hearPause(this.state, path, pause)) return this.#end?.overrun(); // EVL3
     this.#awaitingTarget.get(path)?.wakeSoon(this.#port.node.core.options.clock);
     this.#awaitingTarget.delete(path);
@@ -236,7 +246,7 @@ export class EventLine implements SessionEvents {
 
   /** Returns whether the post is new. */
   takes(message: EventMessage, post: Post): boolean {
-    const verdict = rules.judgeArrival(this.state, message, post.bytes);
+    const verdict = rules.judgeArrival(this.state, message, hasReplies(post) ? null : post.bytes);
     if (verdict === "endSession") this.#end?.overrun(); // EVL3
     this.#takenUntilMs = Math.max(this.#takenUntilMs, post.untilMs);
     return verdict === "take";
@@ -248,18 +258,19 @@ export class EventLine implements SessionEvents {
   }
 
   /** EVL2 */
-  tellHindered(target: string, hindrance: Hindrance): void {
-    const pause = rules.pauseToTell(this.state, target, hindrance);
+  tellHindered(target: string, { kind, why, isOfStop = false }: Hindrance): void {
+    const pause = rules.pauseToTell(this.state, target, { kind, why, isOfStop });
     if (pause !== null) this.#tellPause(target, pause);
   }
 
   release(target: string, size: rules.Size): void {
-    if (rules.release(this.state, target, size)) this.#tellPause(target, { count: 0, kind: "busy", why: "" });
+    if (rules.release(this.state, target, size))
+      this.#tellPause(target, { count: 0, kind: "busy", why: "", isOfStop: false });
   }
 
-  #tellPause(path: string, { count, kind, why }: rules.Pause): void {
+  #tellPause(path: string, { count, kind, why, isOfStop }: rules.Pause): void {
     const reason = why.slice(0, REASON_LENGTH_MAX).toWellFormed();
-    const fields = { seq: 0, path, count, hindrance: HINDRANCE_KINDS.indexOf(kind), reason };
+    const fields = { seq: 0, path, count, hindrance: HINDRANCE_KINDS.indexOf(kind), reason, isOfStop };
     this.#channel?.send({ kind: this.direction === "down" ? "command.waiting" : "status.waiting", ...fields });
   }
 

@@ -27,9 +27,10 @@ export interface PostKeeper {
     cameBack(post: Post): undefined;
   };
   hear(link: ChildLink | null, message: EventMessage | WaitingMessage | LineMessage): void;
-  laneOf(post: Post): { readonly behind: Hindrance } | undefined;
+  laneOf(post: Post): { hindranceFor(post: Post): Hindrance | undefined } | undefined;
   send(post: Post): void;
   putBack(posts: readonly Post[]): void;
+  takeOver(posts: readonly Post[], hindrance: Hindrance | null): void;
   transmit(end: LineEnd, post: Post, minSyncVersion: number): Hindrance | undefined;
   opened(end: LineEnd): void;
   delaysStop(sender?: string): boolean;

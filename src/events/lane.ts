@@ -2,7 +2,8 @@
  * A _lane_ has the posts that wait at one node for one target, oldest first. It tries the oldest, and waits if that is
  * hindered. Each lane has its own bounds, so an absent target blocks no other.
  *
- * LAN1. No post overtakes another of its lane.
+ * LAN1. No post overtakes another of its lane, except that replies pass the events which a stopping node does not take.
+ *       That node may need them to finish its work.
  * LAN2. A post waits until its `untilMs`, and is never tried afterwards.
  * LAN3. Posts that are added while a lane is being emptied wait for the next event-loop iteration, so that a machine
  *       which keeps sending itself events lets timers run.
@@ -13,7 +14,7 @@ import { runDetached } from "../base/async-context.js";
 import { textOf } from "../base/mishaps.js";
 import type { Clock } from "../base/time/clock.js";
 import { pacerOf } from "../base/time/pacer.js";
-import type { Hindrance, Post } from "../tree/protocol/post.js";
+import { hasReplies, type Hindrance, type Post } from "../tree/protocol/post.js";
 import { dropPosts, reportLoss } from "./losses.js";
 import { Wakers } from "./wakers.js";
 import type { NodeParts } from "../tree/node/node-parts.js";
@@ -26,8 +27,6 @@ export const HELD: Hindrance = { kind: "busy", why: "" };
 
 export interface LanePort<Item extends Post> {
   readonly node: NodeParts;
-  /** Whether to drop the posts for which a stop does not wait. */
-  readonly dropsAtStop: boolean;
   readonly isCounted: boolean;
   /** Returns nothing if the post has gone on, or was dropped. */
   pass(post: Item, lane: Lane<Item>): Hindrance | undefined;
@@ -79,12 +78,14 @@ export class Lane<Item extends Post = Post> implements Backlog {
 
   /** Whether a stopping node waits for these posts. */
   get delaysStop(): boolean {
-    if (this.hindrance === null || this.#waiting === null) return true;
-    return delaysStop(this.hindrance.kind, this.#port.node.core.now() - this.#waiting.sinceMs);
+    if (this.hindrance === null || this.#waiting === null) return this.posts.length > 0;
+    const { core, beganLeavingAtMs } = this.#port.node;
+    return delaysStop(this.hindrance.kind, core.now() - Math.max(this.#waiting.sinceMs, beganLeavingAtMs));
   }
 
   /** What stops a later post that reaches this node by a function call (LAN1). */
-  get behind(): Hindrance {
+  hindranceFor(post: Post): Hindrance | undefined {
+    if (this.hindrance?.isOfStop === true && hasReplies(post) && !this.posts.some(hasReplies)) return undefined;
     const { kind = "busy", why = "earlier events still wait", isOfStop = false } = this.hindrance ?? {};
     return { kind, why, isOfStop, whenOver: (this.#behind ??= new Wakers()).add };
   }
@@ -136,13 +137,6 @@ export class Lane<Item extends Post = Post> implements Backlog {
     for (const withdrawn of this.#countOff(this.posts.splice(at, 1))) this.#port.finished(withdrawn);
   }
 
-  /** Call it when the node begins to stop: a silent target gets its time from now on. */
-  beginStop(): void {
-    if (this.#waiting === null) return;
-    this.#waiting.sinceMs = this.#port.node.core.now();
-    this.#waiting.wake();
-  }
-
   /** Tries the posts one after the other. Call it for a new lane, from `schedule`, and to end `HELD`. */
   run(): void {
     const { core } = this.#port.node;
@@ -191,8 +185,8 @@ export class Lane<Item extends Post = Post> implements Backlog {
     if (this.hindrance?.kind !== hindrance.kind) Object.assign(waiting, { sinceMs: core.now(), tries: 0 });
     this.hindrance = hindrance;
     if (hindrance === HELD) return;
-    const isGivenUp = core.isOver || (this.#port.dropsAtStop && !this.delaysStop);
-    if (isGivenUp) this.#drop(this.take(Infinity), hindrance.why);
+    if (core.isOver) this.#drop(this.take(Infinity), hindrance.why);
+    if (hindrance.isOfStop === true) this.#passReplies();
     if (hindrance.kind !== "busy") this.#shrink();
     if (this.posts.length === 0) return this.#end();
     this.#port.hindered?.(this, hindrance);
@@ -205,6 +199,17 @@ export class Lane<Item extends Post = Post> implements Backlog {
       cancelTimer();
       cancelCallback?.();
     };
+  }
+
+  /** LAN1 */
+  #passReplies(): void {
+    for (const post of this.posts.slice(1).filter(hasReplies)) {
+      const { count, bytes } = post;
+      const isHindered = this.#pass(post) !== undefined;
+      this.grow(post.count - count, post.bytes - bytes);
+      if (isHindered) return;
+      this.withdraw(post);
+    }
   }
 
   #newWaiting(): Waiting {

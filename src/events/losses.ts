@@ -23,8 +23,8 @@ export function isNotice({ meta }: Post): boolean {
 }
 
 /**
- * While a tree stops, its nodes often miss each other's last events. So do a stopping node and the children that it has
- * started, and a stopping machine that sends to itself.
+ * Machines that end together may never stop talking, and then miss each other's last events. Those are a part of their
+ * process's memory.
  */
 export function isPartOfStop(node: NodeParts, { isOfStop, target, sender = node.core.path }: Loss): boolean {
   const { core, ending } = node;

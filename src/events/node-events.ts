@@ -5,14 +5,16 @@
  * NEV1. A post from another thread is in this node's care. It goes on at once, or waits in the lane of its sender and target.
  * NEV2. A child speaks only for its own subtree, and gives back only what was meant for that.
  * NEV3. A stop waits for the posts that the node has accepted, and for the acknowledgement of those that it has sent.
+ * NEV4. At its end, the node gives each post that still waits to a process that goes on: back towards its sender, or else to
+ *       the parent. The posts between two machines that end with the node are a part of its memory, and are dropped.
  */
-import { keep, type Size } from "../../machines/events/line.js";
+import { keep, lastPostsMax, type Size } from "../../machines/events/line.js";
 import { whyFull } from "../../machines/events/waiting.js";
 import { runDetached } from "../base/async-context.js";
-import { ALIAS, MISSED } from "../tree/protocol/machine-events.js";
+import { ALIAS, MACHINE_SEND, MISSED } from "../tree/protocol/machine-events.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../tree/protocol/messages.js";
-import { isWithin } from "../tree/protocol/path.js";
-import { type Hindrance, Post, POST_EVENTS_MAX } from "../tree/protocol/post.js";
+import { isWithin, pathBelow, splitTarget } from "../tree/protocol/path.js";
+import { hasReplies, type Hindrance, Post, POST_EVENTS_MAX } from "../tree/protocol/post.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { LineEnd } from "../tree/node/core/line-end.js";
 import { addServiceToCore } from "../tree/node/core/services.js";
@@ -39,8 +41,6 @@ interface KeptArrival extends Arrival, Size {
 
 export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
   readonly node: NodeParts;
-  /** The node gives them back at its end. */
-  readonly dropsAtStop = false;
   readonly isCounted = true;
   /** Of a pool that one member serves: the member that has got the latest post. */
   lastMember: ChildLink | null = null;
@@ -58,7 +58,10 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
   constructor(node: NodeParts) {
     this.node = node;
     const { core } = node;
-    addServiceToCore(core, { drain: () => waitUntil(core, () => !this.delaysStop()) });
+    addServiceToCore(core, {
+      drain: () => waitUntil(core, () => !this.delaysStop()),
+      isAtRest: () => !this.delaysStop(),
+    });
   }
 
   get aliased(): AliasedEvents {
@@ -95,11 +98,11 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
   /** Sends a post as a message. The older process of a handover may still give back earlier ones. */
   transmit(end: LineEnd, post: Post, minSyncVersion: number): Hindrance | undefined {
     const line = this.lineOf(end);
-    const hindrance = line.hindranceFor(post.path);
+    const hindrance = line.hindranceFor(post);
     if (hindrance !== undefined) return hindrance;
     const lines = this.#lines.get(line.peer) as EventLine[];
-    if (lines.length > 1 && lines.some((other) => other !== line && other.mayReturn(post.path)))
-      return { kind: "busy", why: `${line.peer} is being replaced` };
+    if (lines.length > 1 && !hasReplies(post) && lines.some((other) => other !== line && other.mayReturn(post.path)))
+      return { kind: "busy", why: `${line.peer} is being replaced`, isOfStop: true };
     line.send(post, minSyncVersion);
     post.hasLeftThread = true;
     return undefined;
@@ -180,9 +183,9 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
   /** NEV1 */
   #accept(post: Post, arrival: Arrival): void {
     const { node } = this;
-    if (node.takesWork) post.acceptedBy = node;
+    if (node.takesWork && node.closedUntilMs === null) post.acceptedBy = node;
     const known = this.laneOf(post);
-    const hindrance = known === undefined ? this.#tryArrival(post, arrival) : known.behind;
+    const hindrance = known?.hindranceFor(post) ?? this.#tryArrival(post, arrival);
     if (hindrance === undefined) return arrival.release?.();
     post.pack();
     const { path, count, bytes } = post;
@@ -237,6 +240,16 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
       post.hasLeftThread = false;
       post.acceptedBy = node.takesWork ? node : null;
       (this.laneOf(post) ?? this.#open(post)).unshift([post]);
+    }
+  }
+
+  /** Takes the posts of one of the node's outboxes for one target, right before `leave`. */
+  takeOver(posts: readonly Post[], hindrance: Hindrance | null): void {
+    for (const post of posts) {
+      const lane = this.laneOf(post) ?? new Lane(this, keyOf(post));
+      this.#lanes.set(lane.key, lane);
+      lane.hindrance ??= hindrance;
+      lane.push(post);
     }
   }
 
@@ -300,13 +313,32 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
       const { why = `${this.node.core.path} has stopped`, isOfStop } = lane.hindrance ?? {};
       const posts = lane.take(Infinity);
       lane.hindrance = { kind: "absent", why };
-      const lost = posts.filter((post) => this.#arrivals.get(post)?.line.giveBack(post) !== true);
+      const sendable = lastPostsMax(posts);
+      const lost = posts.filter((post, index) => !this.#handOver(post, { mayGoOn: index < sendable }));
       dropPosts(this.node, lost, { why, isOfStop });
     }
     for (const lines of this.#lines.values()) for (const line of lines) line.leave();
     // Their pauses stay, so that the peers send nothing before they have all of these posts.
     for (const { release } of this.#arrivals.values()) release?.();
     this.#arrivals.clear();
+  }
+
+  /** Returns whether a neighbour has got the post (NEV4). */
+  #handOver(post: Post, { mayGoOn }: { readonly mayGoOn: boolean }): boolean {
+    const { core, uplink, rest, work } = this.node;
+    const { from, path, meta } = post;
+    if (this.#arrivals.get(post)?.line.giveBack(post) === true) return true;
+    const isOfAlias = meta?.[ALIAS] !== undefined || meta?.[MISSED] !== undefined || work.isAlias(path, MACHINE_SEND);
+    if (!core.isLeaving || isOfAlias || isNotice(post)) return false;
+    if (rest.endsWithNode(from) && rest.endsWithNode(path)) return false;
+    const below = pathBelow(core.path, from);
+    const towardsSender = below === null ? uplink : this.node.children.get(splitTarget(below).childId);
+    if (towardsSender?.channel?.isFullPeer === true && this.lineOf(towardsSender).giveBack(post)) return true;
+    const line = uplink?.channel ? this.lineOf(uplink) : null;
+    if (line?.takesLastPosts !== true) return false;
+    if (isWithin(core.path, path)) return line.giveBack(post);
+    if (mayGoOn) line.send(post, 0);
+    return mayGoOn;
   }
 
   /** Call it at the node's end, while its sessions are still open. */

@@ -5,13 +5,13 @@
  * EVR1. A post goes as far as it can at once. A hindrance is returned to the node that has the post: its sender, or the
  *       node at which it came into this thread. That node keeps it in a lane.
  * EVR2. No post overtakes a lane of its sender and target, nor what its session has carried before.
- * EVR3. A post for a node that the tree does not know, or that a rule forbids, is dropped at once.
+ * EVR3. A post for a node that the tree neither knows nor expects, or that a rule forbids, is dropped at once.
  * EVR4. A child gets a document before the events that were sent after it.
  * EVR5. Replies pass the rules, and reach a client and a node that takes no new events (replies.ts).
  */
 import { rememberLatest } from "../base/remember-latest.js";
 import { CLIENTS_ID, isAmongClients } from "../tree/protocol/client-path.js";
-import { ALIAS, MACHINE_SEND, MISSED } from "../tree/protocol/machine-events.js";
+import { ALIAS, MACHINE_SEND, MISSED, QUESTION } from "../tree/protocol/machine-events.js";
 import type { EventMessage } from "../tree/protocol/messages.js";
 import { isWithin, lastToken } from "../tree/protocol/path.js";
 import { hasReplies, type Hindrance, type Post } from "../tree/protocol/post.js";
@@ -21,6 +21,7 @@ import { nodesWithBoot } from "../tree/transport/thread-nodes.js";
 import { orderCall } from "../tree/node/children/call-order.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { LineEnd } from "../tree/node/core/line-end.js";
+import { expectsJoiner } from "../tree/node/deploys/expected-children.js";
 import type { Uplink } from "../tree/node/parent/uplink.js";
 import { isFromAbove, refusalBy } from "../tree/node/routing/authorization.js";
 import { confineEvents, isConfinedChild } from "../confinement/confinement.js";
@@ -52,6 +53,7 @@ export function admit(node: NodeParts, link: ChildLink | null, post: Post, passa
       return false;
     }
   }
+  if (hasReplies(post)) link?.noteReplies(post.count);
   const childRuns = childRunsOf(node);
   if (link === null || childRuns === undefined || post.path !== childRuns.path || post.from !== link.path) return true;
   if (isNotice(post)) return true;
@@ -93,19 +95,26 @@ function refuse(node: NodeParts, post: Post, why: string, cause: "forbidden" | "
 
 /** Moves a post on that is in no lane of this node. */
 export function passOn(node: NodeParts, post: Post): Hindrance | undefined {
-  return postKeeper.of(node)?.laneOf(post)?.behind ?? route(node, post); // EVR2
+  return postKeeper.of(node)?.laneOf(post)?.hindranceFor(post) ?? route(node, post); // EVR2
 }
 
 /** Moves a post on from this node. Returns nothing if the post has gone on, or was dropped (EVR1). */
 export function route(node: NodeParts, post: Post): Hindrance | undefined {
   const { core, work } = node;
   const { path } = post;
+  if (node.closedUntilMs !== null && isNewWork(node, post)) return stopping(node);
   if (path === core.path) return arrive(node, post);
   if (isWithin(core.path, path)) return toChild(node, post);
   const isAlias = work.aliases !== null && post.meta?.[ALIAS] === undefined && work.isAlias(path, MACHINE_SEND);
   return isAlias && !isNotice(post) && !hasReplies(post)
     ? postKeeper.need(node).aliased.send(post)
     : toParent(node, post);
+}
+
+/** Whether a process below this node, which goes on, has sent the post for no work that a stop waits for (RMA3). */
+function isNewWork(node: NodeParts, post: Post): boolean {
+  const isFromBelow = isWithin(node.core.path, post.from) && post.meta?.[MISSED] === undefined;
+  return isFromBelow && !hasReplies(post) && !isNotice(post) && !isTakenAtStop(node, post);
 }
 
 function toParent(node: NodeParts, post: Post): Hindrance | undefined {
@@ -117,7 +126,7 @@ function toParent(node: NodeParts, post: Post): Hindrance | undefined {
 
 /** The last phase of a stop waits for acknowledgements, which would never end while others keep sending. */
 function isTooLate(node: NodeParts, { from, acceptedBy }: Post): boolean {
-  return node.takesNothingMore || (node.phase === "leaving" && from !== node.core.path && acceptedBy !== node);
+  return node.takesNothingMore || (node.phase === "leaving" && acceptedBy !== node && !node.rest.endsWithNode(from));
 }
 
 function toChild(node: NodeParts, post: Post): Hindrance | undefined {
@@ -136,8 +145,19 @@ function toChild(node: NodeParts, post: Post): Hindrance | undefined {
     return refuse(node, post, `the child ${id} that it was sent to is no longer listed`, "missing");
   if (listed === "coming") return { kind: core.isLeaving ? "absent" : "busy", why: "the child has not started yet" };
   const link = node.children.get(id);
-  if (link === undefined) return refuse(node, post, noChild(id, core.whyNoChildJoins).message, "missing"); // EVR3
-  return toLink(node, link, post);
+  return link === undefined ? toUnknownChild(node, post, id) : toLink(node, link, post);
+}
+
+function isTakenAtStop(node: NodeParts, post: Post): boolean {
+  return post.acceptedBy === node || node.rest.takesEventsOf(post.from);
+}
+
+/** The post of an alias goes back to its replica, which looks for the singleton elsewhere. */
+function toUnknownChild(node: NodeParts, post: Post, id: string): Hindrance | undefined {
+  const { core } = node;
+  const why = noChild(id, core.whyNoChildJoins).message;
+  if (post.meta?.[ALIAS] !== undefined || !expectsJoiner(node, id)) return refuse(node, post, why, "missing"); // EVR3
+  return { kind: "absent", why, whenOver: postKeeper.need(node).whenOpened(`${core.path}.${id}`) };
 }
 
 function childTowards(own: string, path: string): string {
@@ -153,6 +173,9 @@ function toAsker(node: NodeParts, post: Post): Hindrance | undefined {
     id === CLIENTS_ID
       ? clientDesk.of(node)?.links.get(post.path.slice(core.path.length + id.length + 2))
       : children.get(id);
+  // The asker may be a process that finishes its work beside its successor. Only the one that knows the ask takes the reply.
+  for (const former of children.handovers?.all() ?? [])
+    if (former.id === id) hop(node, former, former, post.redirected(post.path, post.from, post.meta));
   if (link === undefined) return awaitAsker(node, post, id);
   const isHeld = !link.isLocal && !isWithin(core.path, post.from) && !leaseChain.permitsRelay(post, link);
   return isHeld ? awaitLease(node) : hop(node, link, link, post); // LSC5
@@ -187,7 +210,7 @@ function arrive(node: NodeParts, post: Post): Hindrance | undefined {
   if (hasReplies(post)) return node.mayStart(post, core.now()) ? takeReplies(node, post) : awaitLease(node); // EVR5
   if (node.isPool) return toMember(node as PoolNode, post);
   if (core.machine === null) return refuse(node, post, "that node runs no machine", "forbidden");
-  if (post.acceptedBy !== node || node.phase !== "stopping") {
+  if (node.phase !== "stopping" || !isTakenAtStop(node, post)) {
     const refusal = notWorking(node);
     if (refusal !== undefined) return refusal;
     // A pool chooses no member that drains, and has no other use for the posts that were on their way.
@@ -228,6 +251,14 @@ function toMember(pool: PoolNode, post: Post): Hindrance | undefined {
 
 /** Hands a post to a child, or with a null `link` to the parent. */
 function hop(node: NodeParts, end: ChildLink | Uplink, link: ChildLink | null, post: Post): Hindrance | undefined {
+  const isQuestion = post.meta?.[QUESTION] !== undefined;
+  if (isQuestion) link?.noteQuestion();
+  const hindrance = tryHop(node, end, link, post);
+  if (isQuestion && hindrance !== undefined) link?.noteReplies(1);
+  return hindrance;
+}
+
+function tryHop(node: NodeParts, end: ChildLink | Uplink, link: ChildLink | null, post: Post): Hindrance | undefined {
   if (end.channel === null || link?.isAttached === false) return awaitSession(node, end, link);
   const version = sendDocument(node, link);
   const delivery = end.isLocal ? end.deliverPending() : "cannot"; // EVR2

@@ -2,6 +2,7 @@
 import { lastToken } from "../tree/protocol/path.js";
 import type { AbortedPromise } from "../statechart/abort.js";
 import { surroundingsOf } from "../statechart/host.js";
+import { isUnderLock } from "../statechart/machine-leases.js";
 import { nodesAt } from "../tree/transport/thread-nodes.js";
 import { abortedWorkEnded, addAbortedWork, limitAbortedWork, OWN_MACHINE } from "../tree/node/core/aborted-work.js";
 import type { NodeCore } from "../tree/node/core/core.js";
@@ -14,10 +15,13 @@ export function ownerOfSystem(system: object): string {
   return actor === undefined ? OWN_MACHINE : `${actor.kind}/${actor.id}`;
 }
 
-/** A promise that has never read its signal cannot know of the abort, so waiting would not make it end sooner. */
+/**
+ * A promise that has never read its signal cannot know of the abort, so waiting would not make it end sooner. It is waited for
+ * only if it works under a lock.
+ */
 export function followAbortedPromise(system: object, id: string, aborted: AbortedPromise): void {
   const { result, reason, hasReadSignal } = aborted;
-  if (!hasReadSignal) return;
+  if (!hasReadSignal && !isUnderLock(system)) return;
   const { node } = surroundingsOf(system);
   const core = node && coreOf(node);
   if (core !== undefined) addAbortedWork(core, { owner: ownerOfSystem(system), id, result, reason }, stopMsOf(core));

@@ -5,7 +5,7 @@
  * MHO1. The machine starts when the node is ready, so a process that the tree has not admitted runs nothing.
  * MHO2. An unhandled error fails the node. A node that recovers by itself starts the machine again from its input.
  * MHO3. A final state stops the node, which its supervisor sees as a normal exit.
- * MHO4. In an orderly stop the machine first gets the events that the node has accepted.
+ * MHO4. In an orderly stop the machine first gets the calls and events that the node has accepted.
  * MHO5. The node waits up to a second for a watcher that is between two requests, so that it gets the last view.
  * MHO6. What the machine has sent to other nodes leaves before its node ends.
  * MHO7. The node reports a crash in the first step with its readiness, so that `startChild` can go on waiting.
@@ -68,6 +68,7 @@ export function machineHostOf(node: object): MachineHost | undefined {
 
 export class MachineHost implements HostedMachine, Receiver {
   hasCrashed = false;
+  hasStopped = false;
   restarts = 0;
   /** The machine has started, and `reported` has yet to give its first state. */
   isStateDue = false;
@@ -177,15 +178,37 @@ export class MachineHost implements HostedMachine, Receiver {
     takeReply(this, type, origin, deliver);
   }
 
-  async drain(): Promise<void> {
+  // The steps of the node's stop (ending/departure.ts)
+
+  get owesReplies(): boolean {
+    return this.actor?.owed?.isAwaited(this.runtime.core.now()) === true;
+  }
+
+  markOwedReplies(): (() => void) | undefined {
+    return this.actor?.owed?.mark();
+  }
+
+  holdTimers(): void {
+    this.actor?.timers.hold();
+  }
+
+  releaseTimers(): void {
+    this.actor?.timers.release();
+  }
+
+  isAtRest(): boolean {
+    return this.#dueDocuments === null && this.actor?.timers.hasOverdue !== true && this.outbox?.delaysStop !== true;
+  }
+
+  async stop(): Promise<void> {
     const { runtime } = this;
     const { core, work } = runtime;
     await waitUntil(core, () => !work.hasCommands && postKeeper.of(runtime)?.delaysStop(core.path) !== true); // MHO4
     this.deliverDocuments();
+    this.hasStopped = true;
     this.actor?.stop();
     const aborted = drainAbortedWork(runtime, OWN_MACHINE);
     this.projections?.flush();
-    this.outbox?.close();
     await waitUntil(core, () => this.#isHeard);
     if (aborted !== null) await aborted; // MHO10
   }
@@ -201,8 +224,8 @@ export class MachineHost implements HostedMachine, Receiver {
     this.actor?.stop();
   }
 
-  failing(): void {
-    this.outbox?.close();
+  handOver(): void {
+    this.outbox?.handOver();
   }
 
   async lastMessages(): Promise<void> {
@@ -371,6 +394,7 @@ export class MachineHost implements HostedMachine, Receiver {
   }
 
   get #hasUnsentEvents(): boolean {
-    return this.outbox !== null && !this.outbox.isEmpty;
+    if (this.outbox === null) return false;
+    return this.runtime.core.isLeaving ? this.outbox.delaysStop : !this.outbox.isEmpty;
   }
 }

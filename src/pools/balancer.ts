@@ -32,7 +32,8 @@
  *    document to the members under the same version number. When the pool ends, it sends its members
  *    `shutdown.leaving`, so they keep running. It sends them `shutdown.stop` only if its parent shuts the tree down.
  * 8. A parent that is stopping ends its pools after their last command. Until then, the pools accept commands only from
- *    the parent itself and from the subtree of a child that has not yet answered one of the parent's calls. They reject
+ *    the parent itself, from the subtree of a child that has not yet answered one of the parent's calls or questions, and
+ *    from the children that end with the parent until their machines have come to rest. They reject
  *    other commands with `DRAINING`.
  *
  * Posts go to the same members, but in turn. With one active member, a pool gives the next one no post while the
@@ -87,6 +88,11 @@ export interface TicketSource {
   answer(request: CallContent): Outcome;
 }
 
+interface PoolParent extends Pick<MembersPort, "core" | "children"> {
+  readonly ending: { readonly departure: { readonly isSettling: boolean } };
+  readonly owned: { stopsInOrder(id: string): boolean };
+}
+
 export class Balancer implements PoolEntrance, AttemptPort, DeadlinesPort {
   /** Of the pool's node; null while none runs. */
   members: Members | null = null;
@@ -95,6 +101,7 @@ export class Balancer implements PoolEntrance, AttemptPort, DeadlinesPort {
   readonly caller: string;
   readonly path: string;
   readonly options: ResolvedPoolOptions;
+  readonly #parent: PoolParent;
   /** Of the pool's parent. */
   readonly #core: NodeCore;
   readonly #children: Children;
@@ -109,7 +116,9 @@ export class Balancer implements PoolEntrance, AttemptPort, DeadlinesPort {
   readonly #shedder = new LoadShedder();
   #isPumping = false;
 
-  constructor({ core, children }: Pick<MembersPort, "core" | "children">, path: string, options: ResolvedPoolOptions) {
+  constructor(parent: PoolParent, path: string, options: ResolvedPoolOptions) {
+    const { core, children } = parent;
+    this.#parent = parent;
     this.#core = core;
     this.#children = children;
     this.caller = core.path;
@@ -251,11 +260,12 @@ export class Balancer implements PoolEntrance, AttemptPort, DeadlinesPort {
     this.members?.overloaded();
   }
 
-  /** It comes from the parent itself, or from a branch whose answer the parent waits for. */
+  /** It comes from the parent itself, from a branch that owes an answer, or from its own machines before they stop. */
   #mayBeNeeded({ content: { origin } }: OutgoingCall): boolean {
     const from = pathBelow(this.caller, origin?.caller ?? this.caller);
     const link = from === null ? undefined : this.#children.get(splitTarget(from).childId);
-    return from === "" || (link !== undefined && link.pending + (link.pool?.size ?? 0) > 0);
+    if (link === undefined) return from === "";
+    return link.owesAnswers || (this.#parent.ending.departure.isSettling && this.#parent.owned.stopsInOrder(link.id));
   }
 
   #isKnown(call: OutgoingCall): boolean {

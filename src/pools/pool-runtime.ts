@@ -19,6 +19,9 @@ import { Members, type MembersPort } from "./members.js";
 import { NodeRuntime } from "../tree/node/runtime.js";
 import type { Feature } from "../tree/node/node-parts.js";
 
+/** A deploy may stop a member before its successor starts, and calls wait meanwhile. */
+const SHORT_WARNING_MS = 10_000;
+
 export class PoolRuntime extends NodeRuntime implements MembersPort, PoolNode {
   /** Takes the calls of members to their own pool, too. */
   readonly pool: Balancer;
@@ -33,6 +36,7 @@ export class PoolRuntime extends NodeRuntime implements MembersPort, PoolNode {
   #isReviewDue = false;
   #wasFull = false;
   #wasReady = false;
+  #cancelWarning: (() => void) | null = null;
 
   constructor(parent: NodeRuntime, pool: Balancer, issuer: TicketIssuer | null, features: readonly Feature[]) {
     super(pool.path, optionsWithin(parent.core.options, pool.options), features);
@@ -160,8 +164,19 @@ export class PoolRuntime extends NodeRuntime implements MembersPort, PoolNode {
     const isReady = ready >= options.membersMin;
     if (isReady === this.#wasReady) return;
     this.#wasReady = isReady;
-    const text = `the pool ${path} has ${ready} of ${options.membersMin} members ready`;
-    if (isReady) this.core.log.info({ event: "pool.ready", path, ready }, text);
-    else this.core.log.warn({ event: "pool.short", path, ready }, `${text}: start more, or see why they went`);
+    this.#cancelWarning?.();
+    if (isReady) this.core.log.info({ event: "pool.ready", path, ready }, this.#readiness);
+    else this.#cancelWarning = this.core.wait(() => this.#warnOfShortage(), SHORT_WARNING_MS);
+  }
+
+  get #readiness(): string {
+    const { path, readyCount, options } = this.pool;
+    return `the pool ${path} has ${readyCount} of ${options.membersMin} members ready`;
+  }
+
+  #warnOfShortage(): void {
+    if (this.phase !== "running") return;
+    const fields = { event: "pool.short", path: this.pool.path, ready: this.pool.readyCount };
+    this.core.log.warn(fields, `${this.#readiness}: start more, or see why they went`);
   }
 }

@@ -32,6 +32,8 @@ export class ActorTimers {
   readonly #entries = new LinkedList<TimerEntry>();
   /** Oldest first. Never empty. */
   #overdue: LinkedSet<() => void> | null = null;
+  /** The timers that have come due since `hold`, oldest first; null unless they are held. */
+  #held: (() => void)[] | null = null;
   #isClosed = false;
 
   constructor(clock: Clock) {
@@ -75,6 +77,22 @@ export class ActorTimers {
     while (this.#overdue !== null) this.#fireNextOverdue();
   }
 
+  get hasOverdue(): boolean {
+    return this.#overdue !== null;
+  }
+
+  /** No timer fires until `release`, except those that are overdue. */
+  hold(): void {
+    this.#held ??= [];
+  }
+
+  release(): void {
+    const held = this.#held;
+    if (held === null) return;
+    this.#held = null;
+    for (const fire of held) this.#clock.defer(fire);
+  }
+
   /** Clears all timers, and any later one. */
   close(): void {
     this.#isClosed = true;
@@ -83,6 +101,7 @@ export class ActorTimers {
 
   /** Thousands of machines may have a timer for the same moment. */
   #fireInTurn(entry: TimerEntry, callback: () => void): void {
+    if (this.#held !== null) return void this.#held.push(() => this.#fireInTurn(entry, callback));
     if (this.#overdue === null && !mustYield(this.#clock)) return this.#fire(entry, callback);
     const overdue = (this.#overdue ??= new LinkedSet());
     overdue.add(() => this.#fire(entry, callback));

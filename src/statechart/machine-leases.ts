@@ -25,6 +25,10 @@ export function locksOfMachine(system: object): Set<MachineLock> {
   return locks;
 }
 
+export function isUnderLock(system: object): boolean {
+  return (bySystem.get(system)?.size ?? 0) > 0;
+}
+
 /** Runs the function of one of the machine's promises. */
 export function runPromise(system: object, run: () => unknown, isAborted: () => boolean): Promise<unknown> {
   const locks = bySystem.get(system);

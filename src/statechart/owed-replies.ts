@@ -9,15 +9,31 @@ const OWED_MAX = 10_000;
 
 export class OwedReplies {
   readonly #send: (refusal: Reply) => void;
-  /** By `replyTo`, oldest first. */
-  readonly #owed = new Map<string, true>();
+  /** By `replyTo`, oldest first: until when a stop waits for the reply. */
+  readonly #owed = new Map<string, number>();
 
   constructor(send: (refusal: Reply) => void) {
     this.#send = send;
   }
 
   add(replyTo: string): void {
-    rememberLatest(this.#owed, replyTo, true, OWED_MAX);
+    rememberLatest(this.#owed, replyTo, Infinity, OWED_MAX);
+  }
+
+  /** Notes when the asker gives up. Does nothing if the question is not owed. */
+  limit(replyTo: string, untilMs: number): void {
+    if (this.#owed.has(replyTo)) this.#owed.set(replyTo, untilMs);
+  }
+
+  isAwaited(nowMs: number): boolean {
+    for (const untilMs of this.#owed.values()) if (untilMs > nowMs) return true;
+    return false;
+  }
+
+  /** Returns a function after which no stop waits for the present questions. They are still refused at the end. */
+  mark(): () => void {
+    const present = Array.from(this.#owed.keys());
+    return () => present.forEach((replyTo) => this.limit(replyTo, -Infinity));
   }
 
   delete(replyTo: string): void {

@@ -50,6 +50,8 @@ export class PlainActor implements Observer<unknown>, SystemPort {
   step = new RootStep({ type: "xstate.init" });
   /** From the beginning of a step until its effects have run. */
   isStepping = true;
+  /** Null until its first question. */
+  owed: OwedReplies | null = null;
   readonly #options: PlainActorOptions;
   readonly #system: GuardedSystem;
   /** A caller's step on its way from `#give` to `beginStep`, because XState passes on only the event. */
@@ -59,8 +61,6 @@ export class PlainActor implements Observer<unknown>, SystemPort {
   /** The root actor has finished, crashed or stopped, and no more steps are reported. */
   #isOver = false;
   #afterStep: (() => void)[] | null = null;
-  /** Null until its first question. */
-  #owed: OwedReplies | null = null;
 
   constructor(options: PlainActorOptions) {
     this.#options = options;
@@ -113,10 +113,11 @@ export class PlainActor implements Observer<unknown>, SystemPort {
     if (this.#isOver) return;
     const replyTo = replyToOf(step.event);
     if (replyTo !== undefined) this.#needOwed().add(replyTo);
+    if (replyTo !== undefined) this.timers.release();
     this.#given = step;
     try {
       this.root.send(step.event);
-      if (replyTo !== undefined && step.held?.rejection) this.#owed?.delete(replyTo);
+      if (replyTo !== undefined && step.held?.rejection) this.owed?.delete(replyTo);
     } finally {
       this.#given = null;
       // The step stays as the last one, but a later crash is not its caller's.
@@ -126,11 +127,11 @@ export class PlainActor implements Observer<unknown>, SystemPort {
   }
 
   #needOwed(): OwedReplies {
-    if (this.#owed !== null) return this.#owed;
+    if (this.owed !== null) return this.owed;
     const { system } = this.root;
     const owed = new OwedReplies((refusal) => this.#options.refuse(system, refusal));
     surround(system, { owed });
-    return (this.#owed = owed);
+    return (this.owed = owed);
   }
 
   beginStep(event: AnyEventObject): RootStep {
@@ -165,7 +166,7 @@ export class PlainActor implements Observer<unknown>, SystemPort {
     this.#reported = snapshot;
     // An `always` may have read an event that no transition took.
     const isIgnored = !isOwn && isHandled !== true && !isChange;
-    if (isIgnored) this.#owed?.refuseIgnored(event, sender);
+    if (isIgnored) this.owed?.refuseIgnored(event, sender);
     if (snapshot.status !== "active") this.#end(snapshot.status === "done" ? "finished" : "stopped");
     this.#options.onStep({ event, view: viewOf(snapshot), isChange, isIgnored, sender });
   }
@@ -215,6 +216,6 @@ export class PlainActor implements Observer<unknown>, SystemPort {
   #end(how: "finished" | "stopped" | "crashed"): void {
     this.#isOver = true;
     this.timers.close(); // PLA2
-    this.#owed?.refuseAll(`it has ${how} before it replied`); // PLA4
+    this.owed?.refuseAll(`it has ${how} before it replied`); // PLA4
   }
 }

@@ -125,7 +125,7 @@ describe("a node runs its stop hooks after its machine's promise has settled", (
     void old.ended.then((reason) => lines.push(reason));
     await untilLines(1);
     await world.run(1_000);
-    world.process("newer", (here) => createNode({ path: "job", ...here, logger }));
+    world.process("newer", (here) => createNode({ path: "job", ...here, logger, handoverMs: 0 }));
     await untilLines(4);
     expect(lines).toEqual(["started", "gone", "hook", "fenced"]);
   });

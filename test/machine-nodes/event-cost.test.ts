@@ -31,15 +31,14 @@ it("delivers all of a burst to a target that answers", async () => {
   expect(logged("machine.dropped")).toHaveLength(0);
 });
 
-it("keeps only the oldest 10,000 events of a burst once its target is found absent", async () => {
+it("keeps a burst for a target that is found absent", async () => {
   const { world, add, send } = await importer([{ id: "site", critical: false }]);
   send("hq.site", 12_000);
   await world.run(1_000);
   const { heard, machine } = listener();
   add("hq.site", { machine });
   await world.run(10_000);
-  // One post has reached the parent, and waits there.
-  expect([heard.length, isInOrder(heard)]).toEqual([10_000 + 256, true]);
+  expect([heard.length, isInOrder(heard)]).toEqual([12_000, true]);
 });
 
 it.each([

@@ -146,15 +146,15 @@ describe("sendToNode", () => {
     expect(logged("machine.dropped")).toHaveLength(loggedBefore);
   });
 
-  it("keeps at most 10,000 events for an absent target", async () => {
+  it("keeps as many events for an absent target as for a busy one", async () => {
     const { world, heard, send, logged } = await pair();
     world.kill("hq.site");
     await world.run(15_000);
     await send("site", numbered(10_005), 1_000);
     world.restart("hq.site");
     await world.run(10_000);
-    expect(heard).toHaveLength(10_000);
-    expect(logged("machine.dropped")).toHaveLength(1);
+    expect(heard).toHaveLength(10_005);
+    expect(logged("machine.dropped")).toHaveLength(0);
   });
 
   it("delays a stop by about a second if the target is silent", async () => {

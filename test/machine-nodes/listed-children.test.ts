@@ -60,7 +60,7 @@ async function lister(
       (value) => results.push(value),
       (error: { code: string }) => results.push(error.code),
     );
-    await world.until(() => results.length > 0, { withinMs: 10_000 });
+    await world.until(() => results.length > 0, { withinMs: 20_000 });
     return results[0];
   };
   /** Lists an entry whose predecessor takes another 180 ms to end. */
@@ -179,10 +179,12 @@ describe.each(["hq", "top", "near"] as const)("a call from %s", (from) => {
 it("does not call a child unknown that its stopping parent still lists", async () => {
   const { world, nodes, hq, listBehindBusyChild, outcome } = await lister();
   await listBehindBusyChild();
-  const ended = nodes.top.call("top.hq.a", "name").catch((error: { code: string }) => error.code);
+  const ended = hq.call("top.hq.a", "name").catch((error: { code: string }) => error.code);
+  const relayed = nodes.top.call("top.hq.a", "name").catch((error: Error) => error.message);
   await world.run(20);
   void hq.stop();
   expect(await outcome(ended)).toBe("UNAVAILABLE");
+  expect(await outcome(relayed)).toContain("there is no child hq");
 });
 
 it("rejects the calls to a child that is starting when its parent stops, also later ones", async () => {

@@ -14,6 +14,7 @@ import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
 import { CHILDREN } from "./children/simulation.js";
 import { CLIENTS } from "./clients/simulation.js";
 import { CONFINED } from "./confined/simulation.js";
+import { DEPLOYS } from "./deploys/simulation.js";
 import { EVENTS } from "./events/simulation.js";
 import { explain } from "./explain.js";
 import { FLEET } from "./fleet/simulation.js";
@@ -69,6 +70,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   links: LINKS,
   machines: MACHINES,
   events: EVENTS,
+  deploys: DEPLOYS,
   children: CHILDREN,
   pools: POOLS,
   routes: ROUTES,

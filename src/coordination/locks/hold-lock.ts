@@ -115,18 +115,14 @@ class LockHold {
   }
 
   /** Resolves after the step that leaves the state, so that all of the state's promises have been aborted. */
-  #holdUntilLeft({ signal, token }: StateLock): Promise<void> {
+  async #holdUntilLeft({ signal, token }: StateLock): Promise<void> {
     const held = { lease: leaseReaderOf(signal), abortedWorkEnded: this.#abortedWorkEnded.bind(this) };
     this.#machineLocks.add(held);
     if (!signal.aborted) this.#send({ type: "lock.held", name: this.#name, token });
     const forgetLoss = whenAborted(signal, () => this.#lost(signal.reason));
-    return new Promise((resolve) => {
-      whenAborted(this.#left.signal, () => {
-        this.#machineLocks.delete(held);
-        forgetLoss();
-        resolve();
-      });
-    });
+    await new Promise<void>((resolve) => void whenAborted(this.#left.signal, () => resolve()));
+    this.#machineLocks.delete(held);
+    forgetLoss();
   }
 
   /** The machine may be in the middle of a step, and then takes the event after that. */

@@ -59,7 +59,7 @@ function takeOldest(to: Receiver, post: Post, machine: Sender | null): Hindrance
   try {
     assertArrived(spec, event);
     if (spec.events !== null) return takeChecked(to, post, event, sender);
-    takeEvent(to, event, { meta: post.meta, sender, isOneWay: true });
+    takeEvent(to, event, { meta: post.meta, sender, isOneWay: true, untilMs: post.untilMs });
     if (isUnknownEvent(spec.machine, event.type))
       logUnknownEvent(runtime.core, spec.machine, { type: event.type, from: post.from, to: runtime.core.path });
   } catch (error) {
@@ -84,7 +84,7 @@ function takeChecked(to: Receiver, post: Post, event: AnyEventObject, sender: Se
   if (known !== undefined) checks.delete(post);
   const result = check?.result?.() ?? (spec.events?.["~standard"].validate(event) as Validation);
   if ("then" in result) return awaitSchema(to, post, result);
-  takeEvent(to, validEventOf(spec, event, result), { meta: post.meta, sender, isOneWay: true });
+  takeEvent(to, validEventOf(spec, event, result), { meta: post.meta, sender, isOneWay: true, untilMs: post.untilMs });
   return undefined;
 }
 

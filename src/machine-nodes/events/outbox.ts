@@ -3,9 +3,10 @@
  * has one outbox for its own machine, and one for all its live and durable actors.
  *
  * MOB1. Each target has one lane, so no event overtakes another.
- * MOB3. An event waits up to `commandTimeoutMs` for a target that the tree knows, and not at all for an unknown one.
+ * MOB3. An event waits up to `commandTimeoutMs` for a target that the tree knows or expects, and not at all for another.
  * MOB4. Sending never throws into the machine. What is dropped is logged.
  * MOB5. A stop waits for a target that takes events, for a second for one that does not answer, and not for an absent one.
+ *       The node then hands the rest to a neighbour.
  * MOB8. An event for a listed child waits here until its `Addressee` is declared, and is dropped once that is gone.
  *       An event whose id was not listed at its step gets its addressee from the first list that is known afterwards.
  * MOB9. Replies share their target's lane, in posts of their own. A question is alone in its post, so that it can be withdrawn
@@ -17,6 +18,7 @@ import { runDetached } from "../../base/async-context.js";
 import { WrongStateError } from "../../base/errors.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import { userCodeObserver } from "../../base/user-code-observer.js";
+import { noChild } from "../../tree/calls/call.js";
 import { MACHINE_SEND, PARENT_TARGET, QUESTION_HEADERS, REPLY_HEADERS } from "../../tree/protocol/machine-events.js";
 import { assertPath, parentPath, pathBelow, rootOf } from "../../tree/protocol/path.js";
 import { type Hindrance, Post, POST_EVENTS_MAX, typeOf } from "../../tree/protocol/post.js";
@@ -37,7 +39,7 @@ import type { Projections } from "../projections.js";
 import { addressOf, isReply, unsendable } from "../../tree/protocol/reply.js";
 import { openAsksOf } from "../../events/open-asks.js";
 import { refuseQuestion } from "../../events/refusals.js";
-import { lossLog } from "../../events/event-node.js";
+import { lossLog, postKeeper } from "../../events/event-node.js";
 
 const POST_BYTES_MAX = 131_072;
 /** A post expires with its newest event, so its oldest one may wait this much too long. */
@@ -60,6 +62,8 @@ class OwnPost extends Post {
   measured: Measured | undefined = undefined;
   /** It comes from `sendParent`, and the parent may yet prove to be a pool. */
   isForParent = false;
+  /** It has waited for a child that may join, so it is not for one that the machine lists later. */
+  awaitsJoiner = false;
   firstType = "";
   content: Content = "events";
   /** Of a question whose ask has ended. */
@@ -85,8 +89,6 @@ const outboxesOfActors = new WeakMap<NodeRuntime, Outbox>();
 
 export class Outbox implements LanePort<OwnPost> {
   readonly node: NodeRuntime;
-  /** Set once the node has begun to end (MOB5). */
-  dropsAtStop = false;
   readonly #core: NodeCore;
   readonly #projections: Projections | null;
   readonly #options: OutboxOptions;
@@ -114,7 +116,13 @@ export class Outbox implements LanePort<OwnPost> {
     outboxesOfActors.set(runtime, outbox);
     // The node's own children stop after `drain`, and its durable actors may take steps until `lastAnswers`.
     const finish = (): Promise<void> => outbox.finish();
-    addServiceToCore(runtime.core, { drain: finish, lastAnswers: finish, lastMessages: finish });
+    addServiceToCore(runtime.core, {
+      drain: finish,
+      isAtRest: () => !outbox.delaysStop,
+      lastAnswers: finish,
+      lastMessages: finish,
+      handOver: () => outbox.handOver(),
+    });
     return outbox;
   }
 
@@ -156,18 +164,27 @@ export class Outbox implements LanePort<OwnPost> {
     return uplink?.session === "" || hasEarlyPosts === true ? path : null;
   }
 
-  /** Call it when the node begins to end. */
-  close(): void {
-    if (this.dropsAtStop) return;
-    this.dropsAtStop = true;
-    for (const lane of this.#lanes.values()) lane.beginStop();
+  /** MOB5 */
+  get delaysStop(): boolean {
+    for (const lane of this.#lanes.values()) if (lane.delaysStop) return true;
+    return false;
   }
 
-  /** Closes it. Resolves when no event waits, or the time that is left for that is over. */
+  /** Resolves when the node's end waits for no event, or the time that is left for that is over. */
   finish(): Promise<void> {
     const core = this.#core;
-    this.close();
-    return waitUntil(core, () => this.isEmpty, core.now() + this.node.ending.childMs);
+    return waitUntil(core, () => !this.delaysStop, core.now() + this.node.ending.childMs);
+  }
+
+  /** Gives the posts that still wait to the node, which is about to take leave. */
+  handOver(): void {
+    for (const lane of Array.from(this.#lanes.values())) {
+      const posts = lane.take(Infinity).filter((post) => !post.isAbandoned);
+      for (const post of posts) if (post.isForParent) post.path = this.#parentPath;
+      postKeeper.need(this.node).takeOver(posts, lane.hindrance);
+      for (const post of posts) this.finished(post);
+      this.#lanes.delete(lane.key);
+    }
   }
 
   // Gathering
@@ -190,7 +207,6 @@ export class Outbox implements LanePort<OwnPost> {
     const root = rootOf(this.#core.path);
     const id = typeof target === "string" ? rootOf(target) : root;
     const isToSingleton = id !== root && this.node.owned.isSingleton(id) && !isReply(event);
-    if (this.node.phase !== "running" && this.isEmpty) this.close();
     this.post(isToSingleton ? `${root}.${target}` : target, event, actor, timeoutMs);
   }
 
@@ -245,7 +261,7 @@ export class Outbox implements LanePort<OwnPost> {
     const core = this.#core;
     post.openUntilMs = 0;
     if (this.#options.probe !== undefined) return;
-    if (timeoutMs <= core.options.commandTimeoutMs) post.untilMs = core.now() + timeoutMs + QUESTION_SLACK_MS;
+    if (timeoutMs !== Infinity) post.untilMs = core.now() + timeoutMs + QUESTION_SLACK_MS;
     post.forgetAsk = openAsksOf(core).whenAbandoned(askId, () => {
       post.isAbandoned = true;
       if (lane.hindrance !== null) lane.withdraw(post);
@@ -280,6 +296,7 @@ export class Outbox implements LanePort<OwnPost> {
     if (listed && id !== "" && addressee === undefined) {
       (this.#unaddressed ??= new Set()).add(post);
       listed.onNextList.add(this.#addressPosts);
+      if (lane.hindrance !== null) core.options.clock.defer(() => runDetached(() => this.hindered(lane)));
     }
     return post;
   }
@@ -340,6 +357,8 @@ export class Outbox implements LanePort<OwnPost> {
       const id = this.#childTowards(post.path);
       address(post, listed.addresseeOf(id));
       const why = "the child that it was sent to is no longer listed";
+      if (post.awaitsJoiner && post.addressee !== undefined)
+        return dropPosts(this.node, [post], { why: noChild(id).message });
       if (post.addressee?.phase === "gone")
         return dropPosts(this.node, [post], { why, isOfStop: this.#core.isLeaving }); // MOB8
       if (post.addressee?.phase === "next") return this.#awaitStart(post.addressee);
@@ -368,6 +387,15 @@ export class Outbox implements LanePort<OwnPost> {
     const activity = { kind: "call", name: MACHINE_SEND, path, about: post.path, meta: post.meta, hops: 0 } as const;
     post.measured = options.telemetry?.begin({ ...activity, event: post.firstType });
     post.meta = post.measured?.meta ? { ...post.measured.meta, ...post.meta } : post.meta;
+  }
+
+  /** MOB8. The list of each post's own step has been followed by now. */
+  hindered({ key, posts, hindrance }: Lane<OwnPost>): void {
+    const listed = this.#projections?.calls;
+    if (!listed || hindrance?.kind !== "absent") return;
+    this.#projections?.flush();
+    if (listed.mayBeListed(this.#childTowards(key))) return;
+    for (const post of posts) post.awaitsJoiner ||= post.addressee === undefined;
   }
 
   finished(post: OwnPost): void {

@@ -25,7 +25,7 @@ import type { ResolvedMachine } from "../../node-api/machine-options.js";
 import { crashFailure, machineFailure } from "../views/failures.js";
 import type { MachineHistory } from "../views/history.js";
 import { assertNotForged } from "./forged-events.js";
-import { withReplyToOf } from "../../tree/protocol/reply.js";
+import { replyToOf, withReplyToOf } from "../../tree/protocol/reply.js";
 import type { ReplyOrigin } from "../../events/open-asks.js";
 
 /** The part of a `MachineHost` that takes events. */
@@ -47,17 +47,21 @@ interface Delivery {
   readonly sender: Sender | null;
   /** Nobody reads the view after it. */
   readonly isOneWay: boolean;
+  /** When its sender gives up. */
+  readonly untilMs: number;
 }
 
 export type Validation = ReturnType<NonNullable<ResolvedMachine["events"]>["~standard"]["validate"]>;
 
 /** Handles a call whose caller waits for the view after its event, or for a reply. */
-export function receiveEvent(to: Receiver, event: unknown, { meta, caller }: HandlerContext): unknown {
+export function receiveEvent(to: Receiver, event: unknown, { meta, caller, remainingMs }: HandlerContext): unknown {
   const { spec } = to;
   const isOneWay = meta?.[QUESTION] !== undefined;
   const sender = senderOf(operatorOf(meta) ?? caller);
+  const untilMs = to.runtime.core.now() + remainingMs();
+  to.actor?.timers.release(); // RMA2
   const take = (valid: AnyEventObject): unknown => {
-    const view = takeEvent(to, valid, { meta, sender, isOneWay });
+    const view = takeEvent(to, valid, { meta, sender, isOneWay, untilMs });
     return isOneWay ? null : view;
   };
   assertArrived(spec, event);
@@ -133,7 +137,7 @@ export function takeReply(to: Receiver, type: string, { from, meta }: ReplyOrigi
   measured.end({ status: "completed", states: to.history.innermostStates });
 }
 
-function step(to: Receiver, event: AnyEventObject, { meta, sender, isOneWay }: Delivery): Answer {
+function step(to: Receiver, event: AnyEventObject, { meta, sender, isOneWay, untilMs }: Delivery): Answer {
   const { history } = to;
   to.deliverDocuments(); // REC1
   to.actor?.timers.fireOverdue();
@@ -145,6 +149,7 @@ function step(to: Receiver, event: AnyEventObject, { meta, sender, isOneWay }: D
     return checked instanceof Uint8Array ? null : checked;
   };
   const rejection = to.actor?.send(event, isOneWay ? null : checkView, sender); // REC2
+  to.actor?.owed?.limit(replyToOf(event) ?? "", untilMs);
   if (rejection instanceof EndlessLoopError) {
     throw machineFailure(rejection.code, `the event ${event.type} was rejected, because ${rejection.message}`);
   }

@@ -6,7 +6,8 @@
  *       any process of its path, so each of its attempts counts as a new call.
  * LCA2. It waits in that child's link, which has the deadlines and the bounds. None waits in a stopping node, because
  *       the stop waits for the calls.
- * LCA3. While the list is not known, no id is unknown. Idempotent calls wait for the list in one link.
+ * LCA3. While the list is not known, no id is unknown. Idempotent calls wait for the list in one link, and so do all
+ *       calls at the start of a deploy's successor.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import type { OutgoingCall } from "../../tree/calls/call-entry.js";
@@ -15,6 +16,7 @@ import { CLIENTS_ID } from "../../tree/protocol/client-path.js";
 import { pathBelow, splitTarget } from "../../tree/protocol/path.js";
 import { ChildLink } from "../../tree/node/children/child-link.js";
 import type { ChildListing } from "../../tree/node/core/child-listing.js";
+import { startWaitsUntilMs } from "../../tree/node/deploys/expected-children.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { type Addressee, rejectionOf, Waiters } from "./addressee.js";
 import type { ListResult } from "./list-entries.js";
@@ -110,7 +112,7 @@ export class ListedCalls implements ChildListing {
       work.router.submitTo(child.mailbox, call, rest); // LCA2
     } else if (child?.phase === "gone") {
       call.sink.settle(rejectionOf(core, call, childId), call.id);
-    } else if (call.content.idempotent) {
+    } else if (call.content.idempotent || core.now() < startWaitsUntilMs(this.#runtime)) {
       this.#awaitingList ??= this.#newMailbox("");
       work.router.submitTo(this.#awaitingList, call, target); // LCA3
     } else call.sink.settle(refused("UNAVAILABLE", `${core.path} does not know its children yet`), call.id);

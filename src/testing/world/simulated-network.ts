@@ -11,6 +11,7 @@ import { InvalidOptionError } from "../../base/errors.js";
 import { WARNING_NAME } from "../../base/mishaps.js";
 import type { SimulatedClock } from "./simulated-clock.js";
 import { nearPatternsOf, patternsOf } from "../../tree/transport/subscriptions.js";
+import { setSubscriberCheck } from "../../tree/transport/own-transports.js";
 import { SimulatedHost } from "./simulated-host.js";
 import { type LinkTraffic, ThrottledLink } from "./throttled-link.js";
 
@@ -130,6 +131,7 @@ export class SimulatedNetwork {
       listens: (subject, isListening) => this.#listens(host, subject, isListening),
     });
     for (const known of namesOf(host)) this.#names.add(known);
+    setSubscriberCheck(host.transport, (subject) => (this.#listening.get(subject)?.size ?? 0) > 0);
     return host;
   }
 

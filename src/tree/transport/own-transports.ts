@@ -18,3 +18,15 @@ export function isOwn(transport: Methods): boolean {
   const original = originals.get(transport);
   return original?.publish === transport.publish && original?.subscribe === transport.subscribe;
 }
+
+const subscriberChecks = new WeakMap<Methods, (subject: string) => boolean | undefined>();
+
+/** For a simulated transport, which knows its subscribers at once. A real one learns of them after a round trip. */
+export function setSubscriberCheck(transport: Methods, check: (subject: string) => boolean | undefined): void {
+  subscriberChecks.set(transport, check);
+}
+
+/** Whether a process subscribes to exactly this subject or pattern; undefined if the transport cannot tell at once. */
+export function hasSubscriber(transport: Methods, subject: string): boolean | undefined {
+  return subscriberChecks.get(transport)?.(subject);
+}

@@ -14,7 +14,7 @@ import { broadcastSubject, downSubject, sessionPrefixesBelow, upSubject } from "
 import { denialsOf, setDenials } from "./denials.js";
 import { nearPatternsOf, patternsOf, SubscriptionTable } from "./subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "./transport.js";
-import { isOwn, markAsOwn } from "./own-transports.js";
+import { hasSubscriber, isOwn, markAsOwn, setSubscriberCheck } from "./own-transports.js";
 
 /** A subject counts as published here for at least this long, in milliseconds. */
 const ECHO_MS = 5_000;
@@ -71,6 +71,7 @@ class SubtreeTransport implements Transport {
     if (outer.onNoListener !== undefined) this.onNoListener = outer.onNoListener.bind(outer);
     setDenials(this, denialsOf(outer));
     if (isOwn(outer)) markAsOwn(this);
+    setSubscriberCheck(this, (subject) => hasSubscriber(outer, subject));
     this.#outer = outer;
     this.#clock = clock;
     this.#rotatedAtMs = clock.now();

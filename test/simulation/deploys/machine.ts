@@ -1,5 +1,13 @@
 /** The machine and the commands of a node. It serves every kind of request, and runs the flows that begin at its place. */
-import { type AnyEventObject, type AnyStateMachine, createMachine, enqueueActions, fromCallback, fromPromise, raise } from "xstate";
+import {
+  type AnyEventObject,
+  type AnyStateMachine,
+  createMachine,
+  enqueueActions,
+  fromCallback,
+  fromPromise,
+  raise,
+} from "xstate";
 import type { Clock, Commands, Endpoint } from "../../../src/index.js";
 import type { Library } from "../releases/builds.js";
 import { sleep } from "../releases/load.js";
@@ -55,9 +63,12 @@ function serving(around: Surroundings, place: Place): Region {
   const handle = ({ event }: { event: AnyEventObject }): void => {
     if (event["isNested"] !== true) books.handles(event["id"] as number);
   };
-  const think = raise(({ event }) => ({ ...event, type: "answer", to: event["replyTo"] as string, replyTo: undefined }), {
-    delay: ({ event }) => flowOf(event).workMs,
-  });
+  const think = raise(
+    ({ event }) => ({ ...event, type: "answer", to: event["replyTo"] as string, replyTo: undefined }),
+    {
+      delay: ({ event }) => flowOf(event).workMs,
+    },
+  );
   const answer = api.reply(
     ({ event }) => event["to"] as string,
     ({ event }: { event: AnyEventObject }) => event["id"] as number,
@@ -65,7 +76,10 @@ function serving(around: Surroundings, place: Place): Region {
   return {
     invoke: { src: watch },
     on: {
-      item: [{ guard: ({ event }: { event: AnyEventObject }) => event["isLast"] === true, actions: book }, { actions: [book, passOn] }],
+      item: [
+        { guard: ({ event }: { event: AnyEventObject }) => event["isLast"] === true, actions: book },
+        { actions: [book, passOn] },
+      ],
       order: { actions: [handle, passOn] },
       question: { actions: [handle, think] },
       answer: { actions: answer },
@@ -121,7 +135,12 @@ const REGIONS: Partial<Record<Flow["kind"], (around: Surroundings, flow: Flow, i
     const idle = `#flow${index}.idle`;
     const lost = { target: "idle", actions: () => books.harm("work-runs-alone", `${flow.from} has lost the lock`) };
     const states = { locking: { on: { "lock.held": "writing" } }, writing: { invoke: { src: write, onDone: idle } } };
-    const busy = { invoke: { src: api.holdLock, input: "account" }, on: { "lock.lost": lost }, initial: "locking", states };
+    const busy = {
+      invoke: { src: api.holdLock, input: "account" },
+      on: { "lock.lost": lost },
+      initial: "locking",
+      states,
+    };
     return { id: `flow${index}`, ...repeating(around, flow, busy) };
   },
 };

@@ -6,7 +6,16 @@ import { sleep } from "../releases/load.js";
 import { SlowStorage } from "../releases/slow-storage.js";
 import { Books } from "./books.js";
 import { commandsOf, machineOf, type Surroundings } from "./machine.js";
-import { CLIENT, type Flow, isReplaceable, parentOf, type Place, type Program, type Replacement, ROOT } from "./program.js";
+import {
+  CLIENT,
+  type Flow,
+  isReplaceable,
+  parentOf,
+  type Place,
+  type Program,
+  type Replacement,
+  ROOT,
+} from "./program.js";
 
 type TreeOptions = Parameters<Library["createNode"]>[0];
 
@@ -17,9 +26,14 @@ interface Boot {
   hasEnded: boolean;
   /** Its plain code makes no more requests, as when its HTTP server has stopped listening. */
   isClosed: boolean;
+  /** Its requests that pass a pool. That may have no other member than this process, or stop with it. */
+  poolRequests: number;
 }
 
 const STEP_MAX_MS = 30_000;
+const PROBE_MS = 250;
+/** A node learns of its parent's end, and a parent of its child's return, only after a message's way. */
+const NEWS_MS = 10;
 
 export class Processes {
   readonly world: SimulatedWorld;
@@ -44,20 +58,23 @@ export class Processes {
     return Array.from(this.#boots.values()).every(({ node }) => node?.state === "SYNCHRONIZED");
   }
 
-  /** Resolves when the predecessor has ended and the successor is ready. */
+  /** Resolves when the predecessor has ended and the tree is whole again. */
   async replace({ place, afterMs, startsFirst, gapMs }: Replacement): Promise<void> {
     const { world, books } = this;
     const old = this.#boots.get(place) as Boot;
     await world.run(afterMs);
     books.note(`DEPLOY of ${old.name}: the successor starts ${startsFirst ? "first" : "last"}, ${gapMs} ms apart`);
     old.isClosed = true;
+    await this.#until(() => old.poolRequests === 0, `the requests of ${old.name} have not ended`);
     if (startsFirst) this.#start(place);
     if (startsFirst) await world.run(gapMs);
     void old.node?.stop();
     await this.#until(() => old.hasEnded, `${old.name} has not ended`);
     if (!startsFirst) await world.run(gapMs);
-    const next = startsFirst ? (this.#boots.get(place) as Boot) : this.#start(place);
-    await this.#until(() => next.node?.state === "SYNCHRONIZED", `${next.name} is not ready`);
+    if (!startsFirst) this.#start(place);
+    await world.run(NEWS_MS);
+    await this.#until(() => this.areReady, `the tree is not ready after the deploy of ${old.name}`);
+    await world.run(NEWS_MS);
   }
 
   async #until(condition: () => boolean, otherwise: string): Promise<void> {
@@ -65,7 +82,7 @@ export class Processes {
   }
 
   #newBoot(id: string): Boot {
-    return { name: `${id}-${++this.#bootCount}`, node: null, hasEnded: false, isClosed: false };
+    return { name: `${id}-${++this.#bootCount}`, node: null, hasEnded: false, isClosed: false, poolRequests: 0 };
   }
 
   #start(place: Place): Boot {
@@ -82,7 +99,12 @@ export class Processes {
   #startClient(): void {
     const boot = this.#newBoot(CLIENT);
     this.world.client(boot.name, (here) => {
-      const client = this.#api.createClient({ root: ROOT, name: CLIENT, ...here, logger: this.books.loggerOf(boot.name) });
+      const client = this.#api.createClient({
+        root: ROOT,
+        name: CLIENT,
+        ...here,
+        logger: this.books.loggerOf(boot.name),
+      });
       this.#runFlows(CLIENT, client, boot, here);
       return client;
     });
@@ -117,24 +139,32 @@ export class Processes {
     if (place.kind === "pool") return [this.#api.pool(id)];
     if (place.kind === "declared") return [{ id, remote: true }];
     if (place.kind === "thread") return [{ id, start: () => this.#createNode(place, boot, here) }];
-    return place.kind === "process" ? [{ id, start: this.world.starter((own) => this.#createNode(place, boot, own)) }] : [];
+    return place.kind === "process"
+      ? [{ id, start: this.world.starter((own) => this.#createNode(place, boot, own)) }]
+      : [];
   }
 
   #listOf(children: readonly Place[], around: Surroundings): object {
     const place = children.find(({ kind }) => kind === "listed");
     if (place === undefined) return {};
     const list = [{ id: idOf(place.path) }];
-    return { machineOptions: { children: () => list }, supervision: { template: { machine: machineOf(around, place) } } };
+    return {
+      machineOptions: { children: () => list },
+      supervision: { template: { machine: machineOf(around, place) } },
+    };
   }
 
-  /** Plain code begins once its node is ready, as a server behind a readiness probe does. */
+  /** Plain code begins a little after its node is ready, as a server behind a readiness probe does. */
   #runFlows(from: string, endpoint: Endpoint, boot: Boot, { clock }: Here): void {
-    const isReady = (): boolean => from === CLIENT || (boot.node?.health.ready === true && (endpoint as Node).health.ready);
+    const isReady = (): boolean =>
+      from === CLIENT || (boot.node?.health.ready === true && (endpoint as Node).health.ready);
     for (const [index, flow] of this.#program.flows.entries()) {
       if (flow.from !== from || !(flow.kind in REQUESTS)) continue;
       const loop = async (): Promise<void> => {
+        while (!isReady() && !boot.isClosed) await sleep(clock, PROBE_MS);
+        await sleep(clock, PROBE_MS);
         while (!boot.isClosed) {
-          if (this.books.isOpen && isReady()) this.#request(endpoint, flow, index);
+          if (this.books.isOpen) this.#request(endpoint, boot, flow, index);
           await sleep(clock, this.books.isOpen ? flow.everyMs : 1_000);
         }
       };
@@ -142,14 +172,23 @@ export class Processes {
     }
   }
 
-  #request(endpoint: Endpoint, flow: Flow, index: number): void {
+  #request(endpoint: Endpoint, boot: Boot, flow: Flow, index: number): void {
     const { id, settle } = this.books.begins(`the ${flow.kind} of ${flow.from} to ${flow.to}`);
     const answer = REQUESTS[flow.kind]?.(this.#api, endpoint, flow.to, { id, flow: index }) as Promise<unknown>;
-    answer.then(settle, settle);
+    const count = Number(
+      this.#program.places.some(({ kind, path }) => kind === "pool" && [flow.to, flow.then].includes(path)),
+    );
+    boot.poolRequests += count;
+    void answer.then(settle, settle).then(() => (boot.poolRequests -= count));
   }
 }
 
-type MakeRequest = (api: Library, from: Endpoint, to: string, request: { id: number; flow: number }) => Promise<unknown>;
+type MakeRequest = (
+  api: Library,
+  from: Endpoint,
+  to: string,
+  request: { id: number; flow: number },
+) => Promise<unknown>;
 
 const REQUESTS: Partial<Record<Flow["kind"], MakeRequest>> = {
   call: (_, from, to, request) => from.call(to, "work", request),

@@ -99,12 +99,16 @@ function drawFlow(dice: Dice, places: readonly Place[], hasHosting: boolean): Fl
   const receivers = addressable.filter((place) => place.hasMachine || place.kind === "pool").map(({ path }) => path);
   const servers = addressable.filter((place) => place.kind !== "listed").map(({ path }) => path);
   const isOfMachine = kind === "event" || kind === "ask" || kind === "lock";
+  const to = dice.pick(kind === "call" ? servers : receivers);
+  // A pool's only member cannot finish a call that waits for its own successor.
+  const isLonePool = places.filter(({ kind: each, path }) => each === "member" && parentOf(path) === to).length === 1;
+  const nexts = receivers.filter((path) => kind !== "call" || !isLonePool || path !== to);
   const hasThen = kind === "send" || ((kind === "event" || kind === "call") && dice.chance(0.5));
   return {
     kind,
     from: dice.pick(isOfMachine ? machines : [...nodes, CLIENT]),
-    to: dice.pick(kind === "call" ? servers : receivers),
-    then: hasThen ? dice.pick(receivers) : null,
+    to,
+    then: hasThen && nexts.length > 0 ? dice.pick(nexts) : null,
     everyMs: wholeBetween(dice, kind === "event" ? 20 : 60, 500),
     workMs: dice.durationMs(WORK_MAX_MS),
   };

@@ -91,7 +91,7 @@ describe("minSyncVersion", () => {
     const answer = shop.tryCommand("a", "read", {}, { minSyncVersion: 7 });
     await world.run(100);
     await world.settle(child.stop());
-    expect(await world.settle(answer, 1_000)).toMatchObject({ status: "notStarted" });
+    expect(await world.settle(answer, 9_000)).toMatchObject({ status: "notStarted" });
   });
 });
 

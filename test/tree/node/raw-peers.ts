@@ -18,8 +18,8 @@ const EXTRA = { added: "by a later version", list: [1, 2, 3] };
 const NO_DETAILS = [false, new Uint8Array(), false];
 const NO_ORIGIN = [null, false];
 const OPTIONAL: Readonly<Record<string, readonly unknown[]>> = {
-  "1.0": [false, []],
-  "1.1": [new Uint8Array(), 0, false, false, false, false],
+  "1.0": [false, [], 0, ""],
+  "1.1": [new Uint8Array(), 0, false, false, false, false, false],
   "2.0": NO_ORIGIN,
   "2.2": NO_DETAILS,
   "3.0": [0],

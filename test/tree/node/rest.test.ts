@@ -233,7 +233,7 @@ describe("requests to a parent that stops", () => {
     }
   });
 
-  test("are refused then, however many come, and those that began are answered", async () => {
+  test("do not begin then, however many come, and those that began are answered", async () => {
     const world = new World();
     let began = 0;
     const shop = world.node({
@@ -258,7 +258,7 @@ describe("requests to a parent that stops", () => {
     await world.settle(a.stop());
     await world.settle(Promise.all(asking));
     expect(outcomes.filter((outcome) => outcome === "taken")).toHaveLength(began);
-    expect(outcomes).toContain("notStarted DRAINING");
+    expect(new Set(outcomes)).toEqual(new Set(["taken", "notStarted UNAVAILABLE"]));
   });
 
   test("are passed on while a relay waits for those who ask, and refused then", async () => {

@@ -162,7 +162,7 @@ describe("stop", () => {
     expect(shop.child("a")?.link).toBe("left");
   });
 
-  test("accepted commands finish, new ones are refused as DRAINING", async () => {
+  test("accepted commands finish, and new ones fail unstarted when no successor comes", async () => {
     const world = new World();
     const ends = gate<string>();
     const { shop, a } = await family(world, { work: () => ends.opened });
@@ -170,13 +170,12 @@ describe("stop", () => {
     await world.run(10);
     const stopped = a.stop();
     await world.run(10);
-    expect(await world.settle(shop.tryCommand("a", "work"), 100)).toMatchObject({
-      status: "notStarted",
-      error: { code: "DRAINING" },
-    });
+    const late = shop.tryCommand("a", "work");
+    await world.run(100);
     ends.open("done");
     expect(await world.settle(accepted, 100)).toMatchObject({ status: "completed", value: "done" });
     await world.settle(stopped, 100);
+    expect(await world.settle(late, 8_100)).toMatchObject({ status: "notStarted", error: { code: "UNAVAILABLE" } });
   });
 
   test("a handler that has its own node stopped is waited for", async () => {

@@ -82,6 +82,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   /** The last of those on a direct route. */
   #loss: MemberLoss | null = null;
   #isStarted = false;
+  #countsAsWithoutSignal = false;
   /** It was sent and not answered. */
   #isUnderWay = false;
   /** Why it waits to be sent again; null while it does not. */
@@ -132,6 +133,8 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     const { core } = this.#port;
     if (isLoop(core, this.content)) return this.#finish(looping(core.options.hopsMax));
     if (signal !== undefined) this.#listen(signal);
+    this.#countsAsWithoutSignal = signal === undefined && !isLibraryCall(this.content.name);
+    if (this.#countsAsWithoutSignal) this.#ownCalls.withoutSignal++;
     const { idempotent, waitsForRoom } = this.content;
     if ((idempotent || waitsForRoom) && this.#port.retries.has(this.#line)) this.#queueUp();
     else this.#submit();
@@ -302,6 +305,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   #finish(outcome: Outcome): void {
     this.#isDone = true;
     this.#ownCalls.underWay--;
+    if (this.#countsAsWithoutSignal) this.#ownCalls.withoutSignal--;
     if (this.refusal !== null) this.#port.retries.forget(this.#line, this);
     this.#forgetSignal?.();
     if (outcome.status === "completed") this.#complete(outcome);

@@ -9,6 +9,7 @@
  * commands go there; the older process gets `shutdown.stop`, answers its command 20 s later, and takes leave.
  */
 import type { CallTable } from "../../calls/call-table.js";
+import { HANDOVER_REASON } from "../deploys/predecessor-stops.js";
 import type { ChildLink } from "./child-link.js";
 import type { AdmissionHost, AdmissionPort } from "./admission.js";
 
@@ -21,7 +22,6 @@ export interface HandoversPort extends Pick<AdmissionPort, "isCoordinating" | "o
 
 /** How often the older process is told to leave, milliseconds. */
 const REPEAT_MS = 250;
-const REASON = "a newer process has taken the path";
 
 export class Handovers {
   readonly #host: HandoverHost;
@@ -71,7 +71,10 @@ export class Handovers {
   /** Another link is the path's from now on. */
   begin(link: ChildLink): void {
     const { core } = this.#host;
-    core.log.info({ event: "child.leaving", path: link.path, session: link.session }, `child ${link.id}: ${REASON}`);
+    core.log.info(
+      { event: "child.leaving", path: link.path, session: link.session },
+      `child ${link.id}: ${HANDOVER_REASON}`,
+    );
     this.#leaving.set(link.session, link);
     link.onClosed = () => this.#ended(link);
     link.calls.followedBy(() => this.#follower(link)); // HO1
@@ -91,7 +94,7 @@ export class Handovers {
     if (leftMs <= 0) return link.close("child.died", "it took too long to leave its path"); // HO2
     if (link.isLost) return link.close("child.died", "it fell silent after a newer process had taken its path");
     // The process may have admitted children since its last report. They go on under its successor.
-    link.sendStop(Math.ceil(leftMs), REASON, "unsupervised");
+    link.sendStop(Math.ceil(leftMs), HANDOVER_REASON, "unsupervised");
     core.wait(() => this.#urge(link, deadlineAtMs), Math.ceil(Math.min(REPEAT_MS, leftMs)));
   }
 

@@ -1,15 +1,19 @@
 /** What a service such as actors, workers or orchestrators may do in the life of its node. It joins with `addService`. */
 
-/** A graceful stop calls the first four members in this order. Other ends skip them, so keep an `onStop` hook as well. */
+/** A graceful stop calls the first six members in this order (`ending/departure.ts`). Other ends skip them, so keep an `onStop` hook as well. */
 export interface NodeService {
   /** Begins the stop. The node works as before until this settles, for at most half of the stop's time. */
   readonly prepareStop?: () => Promise<void>;
   /** Finishes work. The node takes no new commands, but can make calls. It waits for this before it stops its children. */
   readonly drain?: () => Promise<void>;
+  /** Returns whether none of its events is on its way. The node's machines stop once that holds for all. */
+  readonly isAtRest?: () => boolean;
   /** Answers the calls that the node still serves, before they end as lost. The stop waits, so this must settle soon. */
   readonly lastAnswers?: () => Promise<void>;
   /** Reports that the stop waits no longer. Next, the node rejects its own calls and runs the `onStop` hooks. */
   readonly endingCalls?: () => void;
+  /** Gives the node the events that still wait, so that a neighbour can take them. A failed node calls it too. */
+  readonly handOver?: () => void;
   /** Reports that the node can no longer act, however it has ended. It still waits for its children and its hooks. */
   readonly closed?: () => void;
   /** Begins `node.drain()`. The node takes commands until this resolves. Returns null if it need not wait. */

@@ -5,13 +5,16 @@
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { idWithin } from "../../calls/call-ids.js";
 import { CallTable } from "../../calls/call-table.js";
-import type { CallSink, Outcome } from "../../calls/call.js";
-import type { NodeCore } from "../core/core.js";
+import type { Call, CallSink, Outcome } from "../../calls/call.js";
+import { pathBelow } from "../../protocol/path.js";
+import { type ExpectingNode, startWaitsUntilMs } from "../deploys/expected-children.js";
+import { type HeldCalls, OWN_HANDLERS } from "../deploys/held-calls.js";
 import type { Executor } from "../handlers/executor.js";
 import type { Way } from "./way.js";
 
-export interface CallsHerePort {
-  readonly core: NodeCore;
+export interface CallsHerePort extends ExpectingNode {
+  readonly work: { readonly heldCalls: HeldCalls | null; needHeldCalls(): HeldCalls };
+  readonly rest: { mayNeed(call: Pick<Call, "name" | "origin">): boolean };
   /** Null when the node can work; otherwise why not. */
   refusal(): Outcome | null;
 }
@@ -42,10 +45,23 @@ export class CallsHere implements Way {
   }
 
   submit(call: OutgoingCall): void {
-    this.#calls.submit(call);
+    if (!this.#awaitsStart(call)) this.#calls.submit(call);
+  }
+
+  /** The children of a predecessor come before this node is ready. A child that it starts may be what it waits for. */
+  #awaitsStart(call: OutgoingCall): boolean {
+    const port = this.#port;
+    const refusal = port.refusal();
+    if (refusal?.code !== "NOT_READY") return false;
+    const below = pathBelow(port.core.path, call.content.origin?.caller ?? port.core.path);
+    const isStartingChild = port.owned.has(below ?? "") && port.children.get(below ?? "")?.isAttached === false;
+    if (below === "" || isStartingChild) return false;
+    const hold = { hop: OWN_HANDLERS, target: "", untilMs: startWaitsUntilMs(port), why: refusal.message, way: this };
+    return port.work.needHeldCalls().keep(call, hold);
   }
 
   cancel(id: string, _target: string, sink: CallSink): void {
+    this.#port.work.heldCalls?.cancel(OWN_HANDLERS, id, sink);
     this.#calls.cancel(id, sink);
   }
 
@@ -60,12 +76,13 @@ export class CallsHere implements Way {
     const ownId = idWithin(core.path, id);
     if (this.#executor.rejoin(ownId, sink)) return;
     const refusal = this.#port.refusal();
-    if (refusal !== null) return sink.settle(refusal, ownId);
+    const isNeeded = refusal !== null && this.#port.rest.mayNeed(content);
+    if (refusal !== null && !isNeeded) return sink.settle(refusal, ownId);
     const { name, input, meta, urgent, deadlineAtMs } = content;
     const origin = content.origin ?? { caller: core.path, correlationId: id, hops: 0 };
     this.#executor.acceptNew(
       ownId,
-      { name, input, meta, origin, urgent },
+      { name, input, meta, origin, urgent, isNeeded },
       sink,
       Math.max(0, deadlineAtMs - core.now()),
     );

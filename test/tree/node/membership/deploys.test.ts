@@ -101,12 +101,15 @@ describe.each([{ isBusy: true }, { isBusy: false }])("while the next process is 
     if (slow !== null) expect(await world.settle(slow, 1_000)).toMatchObject({ status: "completed", value: "well" });
   });
 
-  test("but is refused soon if it does not come", async () => {
+  test("but is refused soon after the older one's end if it does not come", async () => {
     const world = new World();
-    const { shop, newer } = await between(world, situation);
+    const { shop, newer, done } = await between(world, situation);
     newer.kill();
-    const outcome = await world.settle(shop.tryCommand("a", "version"), 11_000);
-    const code = situation.isBusy ? "DRAINING" : "UNAVAILABLE";
+    const pending = shop.tryCommand("a", "version");
+    await world.run(1_000);
+    done.open("well");
+    const outcome = await world.settle(pending, 11_000);
+    const code = "UNAVAILABLE";
     expect(outcome).toMatchObject({ status: "notStarted", error: { code } });
     expect(await world.settle(shop.tryCommand("a", "version"), 10)).toMatchObject({ error: { code } });
   });
@@ -126,10 +129,10 @@ describe("a child that takes nothing new", () => {
     return { shop, a, slow, done };
   }
 
-  test.each(["stop", "drain"] as const)("after %s tells its parent at once, which refuses for it", async (end) => {
+  test("after drain tells its parent at once, which refuses for it", async () => {
     const world = new World();
     const { shop, a, slow, done } = await atWork(world);
-    void a[end]();
+    void a.drain();
     await world.run(1);
     expect(shop.child("a")).toMatchObject({ link: "alive", status: { draining: true } });
     const sinceMs = world.nowMs;
@@ -137,9 +140,25 @@ describe("a child that takes nothing new", () => {
     expect(refused).toMatchObject({ status: "notStarted", attempts: 0, error: { code: "DRAINING" } });
     expect(world.sent("command.run", { sinceMs })).toEqual([]);
     const below = await world.settle(shop.tryCommand("a.x", "version"), 10);
-    expect(below).toMatchObject(end === "drain" ? { value: "x" } : { error: { code: "DRAINING" } });
+    expect(below).toMatchObject({ value: "x" });
     const again = shop.tryCommand("a", "slow", null, { commandId: "mine" });
     done.open("well");
     expect(await world.settle(Promise.all([slow, again]))).toMatchObject([{ value: "well" }, { value: "well" }]);
+  });
+
+  test("after stop has its parent keep the calls for it and its subtree, which its successor gets", async () => {
+    const world = new World();
+    const { shop, a, slow, done } = await atWork(world);
+    const stopped = a.stop();
+    await world.run(1);
+    expect(shop.child("a")).toMatchObject({ link: "alive", status: { draining: true } });
+    const kept = [shop.tryCommand("a", "version"), shop.tryCommand("a.x", "version")];
+    const again = shop.tryCommand("a", "slow", null, { commandId: "mine" });
+    await world.run(1_000);
+    done.open("well");
+    expect(await world.settle(Promise.all([slow, again]))).toMatchObject([{ value: "well" }, { value: "well" }]);
+    await world.settle(stopped);
+    await world.up(world.node({ path: "shop.a", commands: { version: () => "v2" }, children: [{ id: "x" }] }));
+    expect(await world.settle(Promise.all(kept), 1_000)).toMatchObject([{ value: "v2" }, { value: "x" }]);
   });
 });

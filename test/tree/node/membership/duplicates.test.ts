@@ -193,7 +193,7 @@ describe("two parents", () => {
     await world.up(shop, first, x);
     const second = world.node({ path: "shop.a", children: [{ id: "x" }] });
     await world.up(second);
-    expect(await world.settle(first.ended, 10_000)).toBe("fenced");
+    expect(await world.settle(first.ended, 10_000)).toBe("shutdown");
     await world.run(5_000);
     expect([shop.state, second.state, x.state]).toEqual(["SYNCHRONIZED", "SYNCHRONIZED", "SYNCHRONIZED"]);
     expect(second.child("x")?.link).toBe("alive");

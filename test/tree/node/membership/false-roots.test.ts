@@ -90,7 +90,7 @@ describe("a trial at a site", () => {
     await fleet.run(40_000);
     const successor = fleet.node("hq");
     await fleet.run(40_000);
-    expect(await endOf(hq)).toBe("fenced");
+    expect(await endOf(hq)).toBe("shutdown");
     expect([await ping(successor, "s1"), await ping(successor, "s2")]).toEqual(["pong", "pong"]);
   });
 });
@@ -99,11 +99,14 @@ describe.each([
   ["only sites", {}],
   ["sites and a child in its process", { children: [{ id: "desk", machine: createMachine({}) }] }],
 ])("a root with %s", (_, options) => {
-  test("gives way at once to a successor", async () => {
+  test.for([
+    { handoverMs: 30_000, end: "shutdown" },
+    { handoverMs: 0, end: "fenced" },
+  ])("gives way at once to a successor with handoverMs $handoverMs", async ({ handoverMs, end }) => {
     const { fleet, hq, ping } = await office(options);
-    const successor = fleet.node("hq", options);
+    const successor = fleet.node("hq", { ...options, handoverMs });
     await fleet.run(500);
-    expect(await endOf(hq)).toBe("fenced");
+    expect(await endOf(hq)).toBe(end);
     expect(await ping(successor, "s1")).toBe("pong");
   });
 
@@ -131,7 +134,7 @@ test("a root whose clock is behind still takes an epoch above the one that its s
 test("sites still end the fight of two roots that are restarted in turn", async () => {
   const { fleet, hq } = await office();
   const roots = [hq];
-  for (let count = 0; count < 6; count++) {
+  for (let count = 0; count < 16; count++) {
     roots.push(fleet.node("hq"));
     await fleet.run(6_000);
   }

@@ -211,14 +211,15 @@ describe("the older process", () => {
     expect(await world.settle(second.ended)).toBe("shutdown");
   });
 
-  test("with children of its own ends at once: they go to the newer one", async () => {
+  test("with children of its own stops first: they go to the newer one", async () => {
     const world = new World();
     const shop = world.node({ path: "shop", children: [{ id: "a" }] });
     const older = world.node({ path: "shop.a", children: [{ id: "x" }] });
     const x = world.node({ path: "shop.a.x" });
     await world.up(shop, older, x);
     await world.up(world.node({ path: "shop.a", children: [{ id: "x" }] }));
-    expect(await world.settle(older.ended, 1_000)).toBe("fenced");
+    expect(await world.settle(older.ended, 1_000)).toBe("shutdown");
+    expect(x.state).toBe("SYNCHRONIZED");
   });
 });
 

@@ -57,7 +57,7 @@ it("outranks an epoch of which it hears while its store is busy", async () => {
   const survivor = site({ epochStore: { next } });
   await fleet.run(30_000);
   for (const epoch of [10, 20]) {
-    const visitor = site({ epochStore: { next: () => epoch } });
+    const visitor = site({ epochStore: { next: () => epoch }, handoverMs: 0 });
     await fleet.run(100);
     fleet.host(visitor).kill();
     await fleet.run(8_000);
