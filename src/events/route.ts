@@ -21,7 +21,7 @@ import { nodesWithBoot } from "../tree/transport/thread-nodes.js";
 import { orderCall } from "../tree/node/children/call-order.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { LineEnd } from "../tree/node/core/line-end.js";
-import { expectsJoiner } from "../tree/node/deploys/expected-children.js";
+import { expectsJoiner } from "../tree/node/children/expected-children.js";
 import type { Uplink } from "../tree/node/parent/uplink.js";
 import { isFromAbove, refusalBy } from "../tree/node/routing/authorization.js";
 import { confineEvents, isConfinedChild } from "../confinement/confinement.js";

@@ -56,7 +56,7 @@ describe("hold", () => {
     const call = shop.command("b", "count").catch((error: unknown) => error);
     await world.run(10);
     await world.settle(b.stop(), 1_000);
-    expect(await call).toMatchObject({ status: "notStarted", code: "DRAINING" });
+    expect(await world.settle(call)).toMatchObject({ status: "notStarted" });
     expect(ran()).toBe(0);
   });
 

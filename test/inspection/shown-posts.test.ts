@@ -171,7 +171,9 @@ test("the first post of a restarted child is no repetition", async () => {
 });
 
 test("a notice of dropped events is no event, and has no payload", async () => {
-  const { posts, recorded, send } = await stage();
+  const { world, posts, recorded, send } = await stage();
+  // A new node waits for children that it does not know.
+  await world.run(3_000);
   await send([OPEN], "door.nobody");
   const detail = "reports dropped events to shop";
   expect(posts()).toMatchObject([{ type: "open" }, { type: "COORD_STATUS", detail }]);

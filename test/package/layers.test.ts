@@ -78,7 +78,7 @@ const MODULES: Record<string, Record<string, string[]>> = {
   statechart: { crash: ["."], ".": [] },
   tree: {
     node: ["node/ending", "node/heartbeat", "node/caller"],
-    "node/ending": ["node/owned-children", "node/parent"],
+    "node/ending": ["node/owned-children", "node/routing"],
     "node/heartbeat": ["node/owned-children", "node/parent", "node/coordination"],
     "node/caller": ["node/routing"],
     "node/routing": ["node/children", "node/parent", "node/handlers"],

@@ -66,7 +66,7 @@ it("a node that replaced another at work answered too late for whoever asked at 
 });
 
 // The check was wrong: it knew only the children that the tree began with.
-it("a process that was given a child at run time ends at once when it is replaced, and loses what it had begun", async () => {
+it("a process that was given a child at run time stops in order when it is replaced", async () => {
   const network = { drop: 0, duplicate: 0, minDelayMs: 1, maxDelayMs: 5, reorder: false };
   const fault = { path: "t.m0", forMs: 0, draw: 0.74 };
   const faults = [
@@ -74,7 +74,7 @@ it("a process that was given a child at run time ends at once when it is replace
     { ...fault, kind: "rollout", atMs: 1_200 } as const,
   ];
   const { broken, events } = await simulate({ seed: 2, nodes: 5, faultsMs: 5_000, schedule: { network, faults } });
-  expect(events.some((event) => event.includes("t.m0#1 ended: fenced"))).toBe(true);
+  expect(events.some((event) => event.includes("t.m0#1 ended: shutdown"))).toBe(true);
   expect(broken).toEqual([]);
 });
 

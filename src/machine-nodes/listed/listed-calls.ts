@@ -16,7 +16,7 @@ import { CLIENTS_ID } from "../../tree/protocol/client-path.js";
 import { pathBelow, splitTarget } from "../../tree/protocol/path.js";
 import { ChildLink } from "../../tree/node/children/child-link.js";
 import type { ChildListing } from "../../tree/node/core/child-listing.js";
-import { startWaitsUntilMs } from "../../tree/node/deploys/expected-children.js";
+import { startWaitsUntilMs } from "../../tree/node/children/expected-children.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { type Addressee, rejectionOf, Waiters } from "./addressee.js";
 import type { ListResult } from "./list-entries.js";

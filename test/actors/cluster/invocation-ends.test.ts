@@ -67,8 +67,8 @@ async function stopSlowly(cluster: Cluster, name: string): Promise<{ readonly st
   return { stopped: node.stop() };
 }
 
-function slowHandler(cluster: Cluster) {
-  return { commands: { slow: () => new Promise<void>((resolve) => cluster.world.clock.setTimeout(resolve, 1_000)) } };
+function slowHandler(cluster: Cluster, ms = 1_000) {
+  return { commands: { slow: () => new Promise<void>((resolve) => cluster.world.clock.setTimeout(resolve, ms)) } };
 }
 
 describe("an orderly stop", () => {
@@ -87,12 +87,12 @@ describe("an orderly stop", () => {
     expect(await cluster.settle(actors(cluster.root).of(kind).get("j"))).toMatchObject({ value: "working" });
   });
 
-  /** After 500 ms the invocation calls its own node, and returns a fallback if that fails. */
+  /** After the first quarter of a stop, the invocation calls its own node, and returns a fallback if that fails. */
   function withFallback(cluster: Cluster) {
     return machineOf(
       fromPromise(async ({ system }) => {
         const node = nodeOf(system);
-        await new Promise<void>((resolve) => cluster.world.clock.setTimeout(resolve, 500));
+        await new Promise<void>((resolve) => cluster.world.clock.setTimeout(resolve, 3_000));
         return node.call(node.path, "slow", null).catch(() => "fallback");
       }),
     );
@@ -101,7 +101,7 @@ describe("an orderly stop", () => {
   it.for(["stop", "drain"] as const)("is no result of an invocation whose call the %s refuses", async (end) => {
     const cluster = new Cluster({ isHosting: false });
     const kind = actorKind("job", withFallback(cluster), { finishTimeoutMs: 0 });
-    const node = cluster.node("a", slowHandler(cluster));
+    const node = cluster.node("a", slowHandler(cluster, 4_000));
     await cluster.settle(actors(node).host([kind], { state: cluster.state }));
     await cluster.settle(actors(node).of(kind).create("j"));
     void cluster.root.call(node.path, "slow", null).catch(() => {});
@@ -117,7 +117,8 @@ describe("an orderly stop", () => {
     const inspect = (event: InspectionEvent): void => {
       if (event.type === "@xstate.event") entered.push(event.event.type);
     };
-    const node = cluster.node("a", { machine: withFallback(cluster), inspect, ...slowHandler(cluster) } as object);
+    const options = { machine: withFallback(cluster), inspect, ...slowHandler(cluster, 4_000) };
+    const node = cluster.node("a", options as object);
     await cluster.settle(node.until("SYNCHRONIZED"));
     await cluster.settle((await stopSlowly(cluster, "a")).stopped);
     expect(entered).toContain("xstate.promise.resolve");

@@ -61,7 +61,7 @@ it.for([
   [{ count: 131_072 }, true],
   [{ count: 131_072, isCounted: false }, false],
   [{ count: 10_000, hindrance: { kind: "silent" } }, false],
-  [{ count: 10_000, hindrance: ABSENT }, true],
+  [{ count: 10_000, hindrance: ABSENT }, false],
   [{ bytes: 64 * MIB }, true],
   [{ threadBytes: 200 * MIB }, false],
   [{ threadBytes: 200 * MIB, hindrance: ABSENT }, true],

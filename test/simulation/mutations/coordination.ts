@@ -262,12 +262,12 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/node/ending/departure.ts",
-        find: "    await untilTrue(core, () => isWorkDone?.() ?? true, patience);\n",
-        replace: "    void isWorkDone;\n",
+        find: "    await untilTrue(core, () => this.#accepted?.isOver() ?? true, patience);\n",
+        replace: "    void patience;\n",
       },
       {
         file: "src/tree/node/ending/departure.ts",
-        find: "    await untilTrue(core, this.#port.refuseRequests(), this.#workPatience());\n",
+        find: "    await untilTrue(core, this.#port.refuseRequests(), this.#workPatience);\n",
         replace: "    this.#port.refuseRequests();\n",
       },
       {

@@ -77,7 +77,7 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/node/ending/departure.ts",
-        find: "if (this.#tree === null) await this.#shutdownOwned(why);",
+        find: "if (owned.hasActive) await this.#shutdown(why, ({ id }) => owned.isActive(id));",
         replace: "",
       },
       {

@@ -9,7 +9,7 @@
  * commands go there; the older process gets `shutdown.stop`, answers its command 20 s later, and takes leave.
  */
 import type { CallTable } from "../../calls/call-table.js";
-import { HANDOVER_REASON } from "../deploys/predecessor-stops.js";
+import { HANDOVER_REASON } from "../../protocol/handover.js";
 import type { ChildLink } from "./child-link.js";
 import type { AdmissionHost, AdmissionPort } from "./admission.js";
 

@@ -7,12 +7,12 @@ import { idWithin } from "../../calls/call-ids.js";
 import { CallTable } from "../../calls/call-table.js";
 import type { Call, CallSink, Outcome } from "../../calls/call.js";
 import { pathBelow } from "../../protocol/path.js";
-import { type ExpectingNode, startWaitsUntilMs } from "../deploys/expected-children.js";
-import { type HeldCalls, OWN_HANDLERS } from "../deploys/held-calls.js";
+import { type ExpectingNode, startWaitsUntilMs } from "../children/expected-children.js";
+import { type HeldCalls, OWN_HANDLERS } from "./held-calls.js";
 import type { Executor } from "../handlers/executor.js";
 import type { Way } from "./way.js";
 
-export interface CallsHerePort extends ExpectingNode {
+export interface CallsHerePort extends Pick<ExpectingNode, "core" | "children" | "owned"> {
   readonly work: { readonly heldCalls: HeldCalls | null; needHeldCalls(): HeldCalls };
   readonly rest: { mayNeed(call: Pick<Call, "name" | "origin">): boolean };
   /** Null when the node can work; otherwise why not. */

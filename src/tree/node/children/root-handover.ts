@@ -10,16 +10,17 @@
  * RHA3. Two processes that are both restarted would replace each other for ever without an error. So a root that has come
  *       after too many quick handovers does not stop, and its successor inherits the count.
  */
+import { HANDOVER_REASON, isQuestion } from "../../protocol/handover.js";
 import type { InitProbe } from "../../protocol/messages.js";
 import { childrenSubject, claimSubject, upSubject } from "../../protocol/subjects.js";
 import { decodeCarried } from "../../session/frame-letter.js";
 import { hasSubscriber, isOwn } from "../../transport/own-transports.js";
 import { runsLocally } from "../../transport/thread-nodes.js";
 import type { Subscription } from "../../transport/transport.js";
-import type { Voice } from "../children/voice.js";
+import type { Voice } from "./voice.js";
 import type { NodeCore } from "../core/core.js";
 import { dismissedNodes } from "../core/stop-cause.js";
-import { FIRST_ANSWER_MS, HANDOVER_REASON } from "./predecessor-stops.js";
+import { FIRST_ANSWER_MS } from "./predecessor-stops.js";
 
 export interface RootHandoverPort {
   readonly core: NodeCore;
@@ -33,10 +34,6 @@ const QUESTION_INTERVAL_MS = 100;
 /** A root that is replaced after a longer life begins a new count (RHA3). */
 const QUICK_MS = 60_000;
 const QUICK_HANDOVERS_MAX = 10;
-
-export function isQuestion({ parentEpoch }: InitProbe): boolean {
-  return parentEpoch.length === 0;
-}
 
 /** RHA3 */
 function willStop(handovers: number): boolean {

@@ -1,13 +1,14 @@
 /** Decides until when calls and events wait for a child that is not there. `vacancies.ts` has the facts. */
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { CLIENTS_ID } from "../../protocol/client-path.js";
-import type { ChildLink } from "../children/child-link.js";
+import type { ChildLink } from "./child-link.js";
 import type { NodeCore } from "../core/core.js";
 import { REJOIN_MS, SUCCESSOR_WAIT_MS, type Vacancies } from "./vacancies.js";
 
 export interface ExpectingNode {
   readonly core: NodeCore;
   readonly isPool: boolean;
+  readonly uplink: { readonly isOwned: boolean; readonly isLocal: boolean } | null;
   readonly children: {
     readonly vacancies: Vacancies | null;
     readonly calledAtMs: number;
@@ -16,7 +17,7 @@ export interface ExpectingNode {
   readonly owned: { has(id: string): boolean; owns(id: string): boolean };
 }
 
-/** A new node that has met no child of a predecessor yet may be about to. A child answers its call within this time. */
+/** A supervised process may start before its supervisor knows that it is a successor. Its children come within this time. */
 const FIRST_ANSWERS_MS = 500;
 const NEVER = -Infinity;
 
@@ -34,7 +35,8 @@ export function callWaitsUntilMs(node: ExpectingNode, call: OutgoingCall, id: st
   if (children.vacancies?.isSuccessor === true)
     return children.calledAtMs + (link?.listed === true ? SUCCESSOR_WAIT_MS : REJOIN_MS);
   const isOwnCall = call.content.key !== undefined;
-  return isOwnCall || node.owned.has(id) ? NEVER : children.calledAtMs + FIRST_ANSWERS_MS;
+  const isInOwnProcess = node.uplink?.isOwned === true && !node.uplink.isLocal;
+  return isInOwnProcess && !isOwnCall && !node.owned.has(id) ? children.calledAtMs + FIRST_ANSWERS_MS : NEVER;
 }
 
 /** For a call that a node's own start keeps from its handlers, or from the children that its machine lists. */

@@ -8,14 +8,11 @@
  * PST3. A child without children that still has calls after a second finishes them beside its successor, so that a long call
  *       holds up no others.
  */
+import { HANDOVER_REASON } from "../../protocol/handover.js";
 import type { ReadyAnnounce } from "../../protocol/messages.js";
-import type { ChildLink } from "../children/child-link.js";
+import type { ChildLink } from "./child-link.js";
 import type { NodeCore } from "../core/core.js";
 
-/** The reason of the `shutdown.stop` for a process whose path passes to another. */
-export const HANDOVER_REASON = "a newer process has taken the path";
-/** The reason of the `init.refuse` for its successor. */
-export const PREDECESSOR_STOPS = "its predecessor has yet to stop";
 /** How long a predecessor has for its first answer. It may have been killed. */
 export const FIRST_ANSWER_MS = 500;
 
