@@ -14,7 +14,7 @@ function lossOf(program: Program, measure: string, counts: Counts): Loss {
   return { program, measure, meansOf };
 }
 
-/** Shows the form of an entry, and tests the look-up while the list is empty. */
+/** Shows the form of an entry, and tests the look-up for another release. */
 const EXAMPLE: IntendedChange = {
   what: "ended runs give way to tasks that could not complete",
   after: "an earlier release",
@@ -35,6 +35,12 @@ const HISTORIES: Readonly<Record<string, { readonly excused: Loss; readonly othe
       others: {
         "the tasks only had to wait": lossOf(WORK, "kept runs", { "completed tasks": [8, 8] }),
         "fewer runs complete": lossOf(WORK, "completed runs", { "completed tasks": [0, 8] }),
+      },
+    },
+    "events that were dropped now wait for their target": {
+      excused: lossOf(WORK, "delay of events to the parent", { "events to the parent": [30, 36] }),
+      others: {
+        "no more events arrive": lossOf(WORK, "delay of events to the parent", { "events to the parent": [36, 36] }),
       },
     },
   };

@@ -21,7 +21,16 @@ export interface IntendedChange {
 }
 
 /** Empty this list when the previous release changes. */
-export const INTENDED_CHANGES: readonly IntendedChange[] = [];
+export const INTENDED_CHANGES: readonly IntendedChange[] = [
+  {
+    what: "events that were dropped now wait for their target",
+    after: "d29c8da2",
+    explains: ({ measure, meansOf }) => {
+      const { older, newer } = meansOf(measure.replace("delay of ", ""));
+      return measure.startsWith("delay of events") && newer > older;
+    },
+  },
+];
 
 export function intendedChangeFor(
   changes: readonly IntendedChange[],
