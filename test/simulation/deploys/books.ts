@@ -49,7 +49,7 @@ export class Books {
     const warn = ({ event }: { event?: string }, text: string): void => {
       if (this.isWatchingLog) this.harm("log-is-quiet", `${process} logs ${event}: ${text}`);
     };
-    return { debug: () => {}, info, warn, error: warn } as Logger;
+    return { debug: () => {}, info, warn, error: warn };
   }
 
   /** Returns the number of the stream's next event. */
@@ -70,7 +70,11 @@ export class Books {
   }
 
   /** Books a call or an ask, which must be answered with its own id. `settle` takes the answer or the error. */
-  begins(what: string): { readonly id: number; settle(outcome: unknown): void; forget(): void } {
+  begins(what: string): {
+    readonly id: number;
+    readonly settle: (outcome: unknown) => void;
+    readonly forget: () => void;
+  } {
     const id = ++this.requests;
     const beganAtMs = this.#clock.now();
     const text = `${what} of ${Math.round(beganAtMs)}`;

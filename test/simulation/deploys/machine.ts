@@ -40,10 +40,12 @@ export function machineOf(around: Surroundings, place: Place): AnyStateMachine {
 export function commandsOf({ api, program, books, clock }: Surroundings, node: () => Endpoint): Commands {
   return {
     work: async ({ id, flow }: Request) => {
-      const { then, workMs } = program.flows[flow] as Flow;
+      const { onward, workMs } = program.flows[flow] as Flow;
       books.handles(id);
       await sleep(clock, workMs);
-      return then === null ? id : await api.machineAt(node(), then).ask({ type: "question", id, flow, isNested: true });
+      return onward === null
+        ? id
+        : await api.machineAt(node(), onward).ask({ type: "question", id, flow, isNested: true });
     },
   };
 }
@@ -57,7 +59,7 @@ function serving(around: Surroundings, place: Place): Region {
       if (place.cleanupMs > 0) await sleep(clock, place.cleanupMs);
     }),
   );
-  const passOn = sendItem(around, (event) => flowOf(event).then, { isLast: true });
+  const passOn = sendItem(around, (event) => flowOf(event).onward, { isLast: true });
   const book = ({ event }: { event: AnyEventObject }): void =>
     books.applied(event["stream"] as string, event["number"] as number, { isOrdered: place.kind !== "member" });
   const handle = ({ event }: { event: AnyEventObject }): void => {

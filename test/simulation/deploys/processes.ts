@@ -176,7 +176,7 @@ export class Processes {
     const { id, settle } = this.books.begins(`the ${flow.kind} of ${flow.from} to ${flow.to}`);
     const answer = REQUESTS[flow.kind]?.(this.#api, endpoint, flow.to, { id, flow: index }) as Promise<unknown>;
     const count = Number(
-      this.#program.places.some(({ kind, path }) => kind === "pool" && [flow.to, flow.then].includes(path)),
+      this.#program.places.some(({ kind, path }) => kind === "pool" && [flow.to, flow.onward].includes(path)),
     );
     boot.poolRequests += count;
     void answer.then(settle, settle).then(() => (boot.poolRequests -= count));

@@ -25,7 +25,7 @@ export interface Flow {
   readonly from: string;
   readonly to: string;
   /** Where the receiver passes an event on to, or whom a call's handler asks. */
-  readonly then: string | null;
+  readonly onward: string | null;
   readonly everyMs: number;
   readonly workMs: number;
 }
@@ -103,12 +103,12 @@ function drawFlow(dice: Dice, places: readonly Place[], hasHosting: boolean): Fl
   // A pool's only member cannot finish a call that waits for its own successor.
   const isLonePool = places.filter(({ kind: each, path }) => each === "member" && parentOf(path) === to).length === 1;
   const nexts = receivers.filter((path) => kind !== "call" || !isLonePool || path !== to);
-  const hasThen = kind === "send" || ((kind === "event" || kind === "call") && dice.chance(0.5));
+  const hasOnward = kind === "send" || ((kind === "event" || kind === "call") && dice.chance(0.5));
   return {
     kind,
     from: dice.pick(isOfMachine ? machines : [...nodes, CLIENT]),
     to,
-    then: hasThen && nexts.length > 0 ? dice.pick(nexts) : null,
+    onward: hasOnward && nexts.length > 0 ? dice.pick(nexts) : null,
     everyMs: wholeBetween(dice, kind === "event" ? 20 : 60, 500),
     workMs: dice.durationMs(WORK_MAX_MS),
   };

@@ -20,12 +20,12 @@ const place = (path: string, kind: Place["kind"], cleanupMs = 0): Place => ({
   cleanupMs,
 });
 
-function flow(kind: Flow["kind"], from: string, to: string, then: string | null = null): Flow {
-  return { kind, from, to, then, everyMs: 20, workMs: 300 };
+function flow(kind: Flow["kind"], from: string, to: string, onward: string | null = null): Flow {
+  return { kind, from, to, onward, everyMs: 20, workMs: 300 };
 }
 
 /** The root `shop` and these places. One process is replaced. */
-function program(
+function shopWith(
   places: Place[],
   flows: Flow[],
   { replaced = "shop", startsFirst = false, hasHosting = false } = {},
@@ -42,22 +42,22 @@ const FAULTS = [
   {
     what: "the last events of a child in the thread",
     rule: "events-arrive",
-    program: program([place("shop.a", "thread")], [flow("event", "shop.a", "shop")]),
+    program: shopWith([place("shop.a", "thread")], [flow("event", "shop.a", "shop")]),
   },
   {
     what: "the last events of a child in its own process",
     rule: "events-arrive",
-    program: program([place("shop.a", "process")], [flow("event", "shop.a", "shop")]),
+    program: shopWith([place("shop.a", "process")], [flow("event", "shop.a", "shop")]),
   },
   {
     what: "the events for a joined node",
     rule: "events-arrive",
-    program: program([place("shop.a", "joined")], [flow("event", "shop", "shop.a")], A),
+    program: shopWith([place("shop.a", "joined")], [flow("event", "shop", "shop.a")], A),
   },
   {
     what: "the events for a joined node whose parent is replaced",
     rule: "events-arrive",
-    program: program(
+    program: shopWith(
       [place("shop.a", "joined"), place("shop.b", "joined")],
       [flow("event", "shop.a", "shop.b"), flow("event", "shop.b", "shop.a")],
     ),
@@ -65,17 +65,17 @@ const FAULTS = [
   {
     what: "an ask in progress",
     rule: "requests-are-answered",
-    program: program([place("shop.a", "declared")], [flow("ask", "shop", "shop.a")], A),
+    program: shopWith([place("shop.a", "declared")], [flow("ask", "shop", "shop.a")], A),
   },
   {
     what: "the calls for a declared node",
     rule: "requests-are-answered",
-    program: program([place("shop.a", "declared")], [flow("call", "client", "shop.a")], A),
+    program: shopWith([place("shop.a", "declared")], [flow("call", "client", "shop.a")], A),
   },
   {
     what: "the calls through a root",
     rule: "requests-are-answered",
-    program: program(
+    program: shopWith(
       [place("shop.a", "joined"), place("shop.b", "declared")],
       [flow("call", "shop.a", "shop.b", "shop")],
     ),
@@ -83,7 +83,7 @@ const FAULTS = [
   {
     what: "the order of a lock's holders",
     rule: "work-runs-alone",
-    program: program(
+    program: shopWith(
       [place("shop.a", "declared"), place("shop.b", "declared")],
       [flow("lock", "shop.a", "shop"), flow("lock", "shop.b", "shop")],
       { ...A, hasHosting: true },
@@ -92,17 +92,17 @@ const FAULTS = [
   {
     what: "the order of a machine's promises when its successor starts first",
     rule: "work-runs-alone",
-    program: program([place("shop.a", "declared", 500)], [], { ...A, startsFirst: true }),
+    program: shopWith([place("shop.a", "declared", 500)], [], { ...A, startsFirst: true }),
   },
   {
     what: "the quiet log of a root whose successor starts first",
     rule: "log-is-quiet",
-    program: program([place("shop.a", "declared")], [flow("call", "client", "shop.a")], { startsFirst: true }),
+    program: shopWith([place("shop.a", "declared")], [flow("call", "client", "shop.a")], { startsFirst: true }),
   },
   {
     what: "the quiet log of a pool whose only member is replaced",
     rule: "log-is-quiet",
-    program: program([place("shop.p", "pool"), place("shop.p.member1", "member")], [], { replaced: "shop.p.member1" }),
+    program: shopWith([place("shop.p", "pool"), place("shop.p.member1", "member")], [], { replaced: "shop.p.member1" }),
   },
 ];
 

@@ -40,10 +40,11 @@ function hasDiedWithSender(loss: Loss): boolean {
   return sender.end !== "stopped" && mayBeUndeliveredAt(sender.endMs, loss);
 }
 
-/** Its sender stopped, and could get no acknowledgement in time. */
+/** Its sender stopped, and could hand it to no neighbour: a line failed, or the sender was the root, which has no parent. */
 function wasLeftBySender(loss: Loss): boolean {
-  const { leavingMs, endMs } = loss.event.sender;
-  return mayBeUndeliveredAt(leavingMs, loss) && obstaclesDuring(loss.route.obstacles, leavingMs, endMs).length > 0;
+  const { leavingMs, endMs, process } = loss.event.sender;
+  const obstacles = process === "root" ? loss.route.obstacles : ofLinesIn(loss.route);
+  return mayBeUndeliveredAt(leavingMs, loss) && obstaclesDuring(obstacles, leavingMs, endMs).length > 0;
 }
 
 /**
@@ -52,11 +53,15 @@ function wasLeftBySender(loss: Loss): boolean {
  * acknowledgement shows the end, until the silence does.
  */
 function hasDiedWith({ end, leavingMs, endMs }: Life, loss: Loss): boolean {
-  const ofLines = loss.route.obstacles.filter(({ kind }) => kind !== "absence" && kind !== "slowReceiver");
+  const ofLines = ofLinesIn(loss.route);
   if (end === "stopped" && obstaclesDuring(ofLines, leavingMs, endMs).length === 0) return false;
   if (!mayBeUndeliveredAt(leavingMs, loss)) return false;
   const noticedMs = Math.min(loss.firstSentAfter(endMs), endMs + QUIET_LINE_MS);
   return loss.event.atMs <= Math.max(crossedMsOf(ofLines, endMs, loss), crossedMsOf(ofLines, noticedMs, loss));
+}
+
+function ofLinesIn({ obstacles }: Route): readonly Obstacle[] {
+  return obstacles.filter(({ kind }) => kind !== "absence" && kind !== "slowReceiver");
 }
 
 function mayBeUndeliveredAt(atMs: number, loss: Loss): boolean {

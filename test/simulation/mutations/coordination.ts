@@ -288,7 +288,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
         replace: "    await",
       },
       {
-        file: "src/tree/node/ending/departure.ts",
+        file: "src/tree/node/ending/farewell.ts",
         find: "Math.max(startedAtMs + LINGER_MIN_MS, untilMs())",
         replace: "untilMs() + 60_000",
       },

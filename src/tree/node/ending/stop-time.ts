@@ -69,6 +69,11 @@ export class StopTime {
     return fromMs + (this.workEndsAtMs - fromMs) / 4;
   }
 
+  /** For the last messages before the farewell. */
+  get forLastWords(): Patience {
+    return this.until(() => this.deadlineAtMs - this.leaveMs / 2);
+  }
+
   until(deadlineAtMs: () => number): Patience {
     return { deadlineAtMs, wait: (callback, delayMs) => this.wait(callback, delayMs) };
   }
