@@ -1,6 +1,6 @@
 /** Turns a caller's request into a step, whose `done` answers the caller. */
 import { ActorError, type ActorErrorCode } from "../../base/errors.js";
-import { shortened } from "../../base/mishaps.js";
+import { shortened, surface } from "../../base/mishaps.js";
 import { toFailure } from "../statechart/durable-actor.js";
 import { StepFailure } from "../statechart/step-failure.js";
 import type { Creation } from "../kind/create-option.js";
@@ -44,14 +44,20 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const { cause, effects, messages, deadLetters, refusals, isHandled, done: afterChange } = change;
   // A later version of the machine may take a repeat of the event.
   const isKeyLeftUnused = key !== undefined && isUnknownAndIgnored(context.kind, stepper.head, change);
+  const failed = (thrown: unknown): void => {
+    surface(thrown, `the answer to a call of the actor kind ${context.kind.name}`);
+    call.reject(thrown);
+  };
   const done = (): void => {
     afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
     if (call.type === "delete" && (isNew || key === undefined)) call.resolve(isNew);
-    else if (call.type === "delete") void answerUnapplied(context, callee.id, call, key as string, record !== null);
+    else if (call.type === "delete")
+      answerUnapplied(context, callee.id, call, key as string, record !== null).catch(failed);
     else if (record === null && call.type === "get") call.resolve(null);
     else if (record === null) call.reject(missing(context.kind.name, callee.id, call));
-    else if (isKeyLeftUnused) void answerIgnored(context, callee, call, answerOf(context, call, record, change));
+    else if (isKeyLeftUnused)
+      answerIgnored(context, callee, call, answerOf(context, call, record, change)).catch(failed);
     else call.resolve(answerOf(context, call, record, change));
   };
   const isKept = !isDuplicate && !isKeyLeftUnused && (isNew || call.type !== "delete");

@@ -96,9 +96,9 @@ describe("two processes at one child's path", () => {
   });
 });
 
-describe("two roots at one path", () => {
+describe("two roots at one path, without a handover", () => {
   test.concurrent("one is fenced, and the children obey the other", async () => {
-    const description = { path: "d", options: { ...FAST, children: remote("one", "two") } };
+    const description = { path: "d", options: { ...FAST, handoverMs: 0, children: remote("one", "two") } };
     const first = await world.run(description);
     const children = await Promise.all(["one", "two"].map((id) => world.run({ path: `d.${id}`, options: FAST })));
     await untilState(first, "SYNCHRONIZED");
@@ -116,7 +116,7 @@ describe("two roots at one path", () => {
     const children = await Promise.all(["one", "two"].map((id) => world.run({ path: `e.${id}`, options: FAST })));
     const { ends, incumbent, newcomer } = await rivalry(null, {
       path: "e",
-      options: { ...FAST, children: remote("one", "two") },
+      options: { ...FAST, handoverMs: 0, children: remote("one", "two") },
     });
     expect(ends.slice(0, -1)).toEqual(ends.slice(0, -1).map(() => "fenced"));
     expect(ends.at(-1)).toBe("duplicatePath");

@@ -28,7 +28,7 @@ test.concurrent("a service that gets SIGTERM finishes what it accepted and leave
   await eventually(async () => (await service.look()).status.queued, 2);
   service.signal("SIGTERM");
   await eventually(() => service.wasSignalled);
-  expect(await parent.command("one", "echo")).toMatchObject({ status: "notStarted" });
+  const late = parent.command("one", "echo");
   await service.release();
   expect((await Promise.all(accepted)).map(({ status }) => status)).toEqual(["completed", "completed", "completed"]);
   expect(await service.exit).toBe(0);
@@ -36,6 +36,7 @@ test.concurrent("a service that gets SIGTERM finishes what it accepted and leave
   await untilLink(parent, "one", "left");
   expect(parent.links.filter(({ state }) => state === "dead" || state === "suspect")).toEqual([]);
   await untilState(parent, "DEGRADED");
+  expect(await late).toMatchObject({ status: "notStarted" });
 });
 
 /** A root with three children, of which the second has a child of its own. */

@@ -20,7 +20,8 @@ async function sendTwo(telemetry: Telemetry, target: string): Promise<void> {
   await world.up(shop, machineNode(world, { path: "shop.door", machine: createMachine({ id: "door" }), telemetry }));
   exporter.reset();
   await world.settle(machineAt(shop, "shop").send({ type: "go" }));
-  await world.run(100);
+  // Events for an unknown id wait during a node's first three seconds.
+  await world.run(4_000);
 }
 
 const spansNamed = (name: string) => exporter.getFinishedSpans().filter((span) => span.name === name);

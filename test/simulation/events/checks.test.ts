@@ -90,8 +90,12 @@ test.each<[string, Story]>([
     sent(3_000).suffers("partition", "net.b", 0, 9_000).restarts("net.b", "killed", 1_000).logs(1),
   ],
   [
-    "a line at the level info while both ends stop",
-    sent().restarts("net.b", "stopped", 5).restarts("net.a", "stopped", 5).logs(1, { level: "info", atMs: 5 }),
+    "a line at the level info while both ends stop in an outage",
+    sent()
+      .suffers("outage", "net.a", 0, 9_000)
+      .restarts("net.b", "stopped", 5)
+      .restarts("net.a", "stopped", 5)
+      .logs(1, { level: "info", atMs: 5 }),
   ],
 ])("the checker accepts %s", (_, { truth }) => {
   expect(violationsOf(truth)).toEqual([]);
@@ -123,6 +127,11 @@ test.each<[string, string, Story]>([
   ["no-loss", "a loss long before a kill", sent().restarts("net.b", "killed", 1_000).logs(1)],
   ["kill-loses-little", "a loss long after a kill", sent(4_000).restarts("net.b", "killed", 0).logs(1)],
   ["stop-loses-nothing", "a loss at a receiver's stop", sent().restarts("net.b", "stopped", 5).logs(1)],
+  [
+    "stop-loses-nothing",
+    "a loss while both ends stop",
+    sent().restarts("net.b", "stopped", 5).restarts("net.a", "stopped", 5).logs(1, { level: "info", atMs: 5 }),
+  ],
   ["stop-loses-nothing", "a loss at a relay's stop", sent().restarts("net", "stopped", 5).logs(1)],
   [
     "stop-loses-nothing",
