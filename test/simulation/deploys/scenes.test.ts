@@ -171,3 +171,34 @@ test("only its supervisor may prepare a node for a stop", async () => {
   const input = { step: "rest", withinMs: 1_000, quarterMs: 0 };
   expect(await outcome(shop.call("shop.a", "ft.node.prepareStop", input), 100)).toBe("FORBIDDEN");
 });
+
+test("a call runs once if its caller was declared dead, and then hears its parent leave", async () => {
+  const { world, add, outcome } = stage();
+  let runs = 0;
+  const charge = () => new Promise((resolve) => world.clock.setTimeout(() => resolve(++runs), 11_500));
+  const shop = add("shop", { commands: { charge } }, "shop");
+  const till = add("shop.till", {}, "till");
+  await world.run(40_000);
+  const call = till.call("shop", "charge").catch((error) => error.code);
+  await world.run(100);
+  world.network.cut(["till"], ["shop"]);
+  await world.run(12_000);
+  await outcome(shop.stop(), 1_000);
+  world.network.heal();
+  world.restart("shop");
+  await world.run(40_000);
+  expect([runs, await call]).toEqual([1, "EXECUTOR_LOST"]);
+});
+
+test("a root stops giving way after ten handovers in quick succession", async () => {
+  const { world, add, outcome } = stage();
+  const ends: unknown[] = [];
+  let old = add("shop");
+  for (let count = 0; count < 11; count++) {
+    await world.run(2_000);
+    const next = add("shop");
+    ends.push(await outcome(old.ended, 10_000));
+    old = next;
+  }
+  expect(ends).toEqual([...Array(10).fill("shutdown"), "fenced"]);
+});

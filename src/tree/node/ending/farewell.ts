@@ -77,18 +77,15 @@ export class Farewell {
     this.#port.prepareFarewell();
   }
 
-  /** One broadcast serves all children only if none of them may lack an answer, which each must check for itself. */
+  /** A broadcast never says that all is answered: it also reaches a child that was declared dead, and so has missed answers. */
   #leaveChildren(reason: string, how: { readonly staysOpen: boolean; readonly mayBroadcast: boolean }): void {
     const { core, children } = this.#port;
     const lastWord = { hasAnswered: this.hasAnswered, staysOpen: how.staysOpen };
-    const open = Array.from(children.open());
-    for (const { channel } of open) channel?.flushAll();
-    if (how.mayBroadcast && open.every(hasAllMessages)) {
-      if (!core.isClient) children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason, ...lastWord });
-      return;
-    }
-    for (const link of Array.from(children.everyone()))
-      if (this.#goesOn(link)) children.sendLeaving(link, reason, lastWord);
+    for (const { channel } of children.open()) channel?.flushAll();
+    if (this.hasAnswered || !how.mayBroadcast)
+      for (const link of Array.from(children.everyone()))
+        if (this.#goesOn(link)) children.sendLeaving(link, reason, lastWord);
+    if (how.mayBroadcast && !core.isClient) children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason });
   }
 
   /**
@@ -108,8 +105,4 @@ export class Farewell {
     };
     return time.until(() => Math.max(startedAtMs + LINGER_MIN_MS, untilMs()));
   }
-}
-
-function hasAllMessages({ channel, isLocal }: ChildLink): boolean {
-  return isLocal || channel === null || channel.acknowledgedSeq >= channel.sentSeq;
 }
