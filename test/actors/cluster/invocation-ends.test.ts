@@ -118,7 +118,7 @@ describe("an orderly stop", () => {
       if (event.type === "@xstate.event") entered.push(event.event.type);
     };
     const options = { machine: withFallback(cluster), inspect, ...slowHandler(cluster, 4_000) };
-    const node = cluster.node("a", options as object);
+    const node = cluster.node("a", options);
     await cluster.settle(node.until("SYNCHRONIZED"));
     await cluster.settle((await stopSlowly(cluster, "a")).stopped);
     expect(entered).toContain("xstate.promise.resolve");
