@@ -3,7 +3,7 @@ import * as rules from "../../../machines/events/line.js";
 import { delaysStop, whyFull } from "../../../machines/events/waiting.js";
 
 const MIB = 1_024 * 1_024;
-const ABSENT = { kind: "absent", why: "away" } as const;
+const ABSENT = { kind: "absent", why: "away", isOfStop: false } as const;
 
 it("takes each number once", () => {
   const line = rules.createLine();
@@ -27,7 +27,7 @@ it("tells a pause when more events wait or their reason changes, and its end aft
   expect([rules.pauseToTell(line, "a", ABSENT)?.count, rules.pauseToTell(line, "a", ABSENT)]).toEqual([2, null]);
   rules.keep(line, "a", size);
   expect(rules.pauseToTell(line, "a", ABSENT)?.count).toBe(4);
-  expect(rules.pauseToTell(line, "a", { kind: "busy", why: "slow" })?.kind).toBe("busy");
+  expect(rules.pauseToTell(line, "a", { kind: "busy", why: "slow", isOfStop: false })?.kind).toBe("busy");
   expect([rules.release(line, "a", size), rules.release(line, "a", size), line.keptBytes]).toEqual([false, true, 0]);
 });
 

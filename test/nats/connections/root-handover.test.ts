@@ -44,7 +44,7 @@ test("a root finishes its call before its successor starts, and nothing warns", 
   const work = () => stopping.then(() => lines.push("answered"));
   const old = createNode({ ...options, transport: first, commands: { work } });
   await old.start();
-  await first.connection.flush();
+  await (first as unknown as { connection: { flush(): Promise<void> } }).connection.flush();
   const call = old.call("shop", "work", null, { timeoutMs: PATIENCE_MS });
   await using next = createNode({ ...options, transport: second });
   await next.start();

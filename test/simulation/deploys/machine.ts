@@ -66,7 +66,12 @@ function serving(around: Surroundings, place: Place): Region {
     if (event["isNested"] !== true) books.handles(event["id"] as number);
   };
   const think = raise(
-    ({ event }) => ({ ...event, type: "answer", to: event["replyTo"] as string, replyTo: undefined }),
+    ({ event }) => ({
+      ...event,
+      type: "answer",
+      to: (event as AnyEventObject)["replyTo"] as string,
+      replyTo: undefined,
+    }),
     {
       delay: ({ event }) => flowOf(event).workMs,
     },
@@ -99,7 +104,7 @@ function sendItem(
     const to = targetOf(event);
     if (to === null) return;
     const from = api.nodeOf(system).path;
-    const { flow = event["flow"] as number, isLast } = fields;
+    const { flow = (event as AnyEventObject)["flow"] as number, isLast } = fields;
     const stream = `flow ${flow} from ${from} to ${to}${isLast ? ", passed on" : ""}`;
     const item = { type: "item", stream, number: books.sends(stream), flow, isLast };
     if (to === parentOf(from) && !from.includes("member")) enqueue.sendParent(item);

@@ -77,7 +77,7 @@ function drawPlaces(dice: Dice): Place[] {
   for (let number = wholeBetween(dice, 2, 7); number > 0; number--) {
     const parent = dice.pick(places.filter(mayHaveChildren));
     const mayList = parent.hasMachine && !places.some(({ path }) => path.startsWith(`${parent.path}.listed`));
-    const kind = dice.pick(["thread", "process", "declared", "joined", "pool", mayList ? "listed" : "joined"]);
+    const kind = dice.pick(["thread", "process", "declared", "joined", "pool", mayList ? "listed" : "joined"] as const);
     const path = `${parent.path}.${kind}${number}`;
     places.push(draw(path, kind, kind === "listed" || (kind !== "pool" && (number === 1 || dice.chance(0.8)))));
     if (kind !== "pool") continue;
@@ -92,7 +92,16 @@ function mayHaveChildren({ path, kind }: Place): boolean {
 }
 
 function drawFlow(dice: Dice, places: readonly Place[], hasHosting: boolean): Flow {
-  const kind = dice.pick(["event", "event", "ask", "call", "call", "send", "plainAsk", hasHosting ? "lock" : "event"]);
+  const kind = dice.pick([
+    "event",
+    "event",
+    "ask",
+    "call",
+    "call",
+    "send",
+    "plainAsk",
+    hasHosting ? "lock" : "event",
+  ] as const);
   const machines = places.filter(({ hasMachine }) => hasMachine).map(({ path }) => path);
   const nodes = places.filter((place) => place.kind !== "pool" && place.kind !== "listed").map(({ path }) => path);
   const addressable = places.filter((place) => place.kind !== "member");

@@ -25,9 +25,9 @@ function stage() {
 }
 
 function answering(delay: number) {
-  const think = raise(({ event }) => ({ type: "done", to: event["replyTo"] }), { delay });
+  const think = raise(({ event }) => ({ type: "done", to: (event as AnyEventObject)["replyTo"] }), { delay });
   return createMachine({
-    on: { question: { actions: think }, done: { actions: reply(({ event }) => event["to"], 42) } },
+    on: { question: { actions: think }, done: { actions: reply(({ event }) => (event as AnyEventObject)["to"], 42) } },
   });
 }
 
@@ -66,7 +66,7 @@ test("the events of a machine that crashes while their target pauses arrive in o
   const crash = () => {
     throw new Error("jammed");
   };
-  const sell = sendToNode("hq", ({ event }) => ({ type: "sale", n: event["n"] }));
+  const sell = sendToNode("hq", ({ event }) => ({ type: "sale", n: (event as AnyEventObject)["n"] }));
   const till = createMachine({ on: { sell: { actions: sell }, print: { actions: crash } } });
   add(
     "hq",
