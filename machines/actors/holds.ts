@@ -9,7 +9,7 @@
  * AHO2. That concerns only a timer that was due within `POSTPONEMENT_MAX_MS` of the hold's beginning, and it is never
  *       postponed by more than that. So a distant deadline stays exact, and an outage revives no work.
  */
-import { type Hold, type Progress, type Retry, retryOf } from "./progress.js";
+import { type Hold, type Progress, type Retry, retryOf, withRetry } from "./progress.js";
 
 const POSTPONEMENT_MAX_MS = 60_000;
 /** The least time between two tries of a timer while the hold lasts. Each try costs a commit. */
@@ -30,13 +30,13 @@ export function withHold(progress: Progress, serial: number, nowMs: number): rea
   const blank: Retry = { serial, failures: 0, retryAtMs: nowMs, error: { message: "it was held" }, isStarted: true };
   const retry = retryOf(progress, serial) ?? blank;
   const earlierMs = retry.hold?.untilMs === undefined ? 0 : retry.hold.untilMs - retry.hold.sinceMs;
-  return replaced(progress, { ...retry, hold: { sinceMs: nowMs - earlierMs } });
+  return withRetry(progress, { ...retry, hold: { sinceMs: nowMs - earlierMs } });
 }
 
 /** Returns the retries with the invocation's hold ended. Call it only if `isHeld`. */
 export function withHoldEnded(progress: Progress, serial: number, nowMs: number): readonly Retry[] {
   const retry = retryOf(progress, serial) as Retry & { readonly hold: Hold };
-  return replaced(progress, { ...retry, hold: { sinceMs: retry.hold.sinceMs, untilMs: nowMs } });
+  return withRetry(progress, { ...retry, hold: { sinceMs: retry.hold.sinceMs, untilMs: nowMs } });
 }
 
 /** When a timer that would stop the held invocation is tried next. A time that has come means that it fires (AHO1). */
@@ -51,9 +51,5 @@ export function postponedToMs(dueAtMs: number, { sinceMs, untilMs }: Hold, nowMs
 export function withPostponedTimer(progress: Progress, serial: number, retryAtMs: number): readonly Retry[] {
   const failures = retryOf(progress, serial)?.failures ?? 0;
   const error = { message: "a deploy has delayed the invocation that the timer would stop" };
-  return replaced(progress, { serial, failures, retryAtMs, error, isStarted: false });
-}
-
-function replaced({ retries }: Progress, retry: Retry): readonly Retry[] {
-  return [...retries.filter(({ serial }) => serial !== retry.serial), retry];
+  return withRetry(progress, { serial, failures, retryAtMs, error, isStarted: false });
 }

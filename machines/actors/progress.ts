@@ -116,6 +116,11 @@ function unpostponedWakeAtMs(progress: Progress, doneMs: number | null): number 
   return atMs;
 }
 
+/** Returns the retries with this one in place of any other of its serial. */
+export function withRetry({ retries }: Progress, retry: Retry): readonly Retry[] {
+  return [...retries.filter(({ serial }) => serial !== retry.serial), retry];
+}
+
 /** Drops the retries of what is no longer pending. */
 export function liveRetries({ retries, timers, invocations, parked }: Progress): readonly Retry[] {
   return retries.filter(({ serial }) =>

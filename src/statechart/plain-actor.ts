@@ -112,8 +112,10 @@ export class PlainActor implements Observer<unknown>, SystemPort {
   #give(step: RootStep): void {
     if (this.#isOver) return;
     const replyTo = replyToOf(step.event);
-    if (replyTo !== undefined) this.#needOwed().add(replyTo);
-    if (replyTo !== undefined) this.timers.release();
+    if (replyTo !== undefined) {
+      this.#needOwed().add(replyTo);
+      this.timers.release();
+    }
     this.#given = step;
     try {
       this.root.send(step.event);

@@ -44,20 +44,16 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const { cause, effects, messages, deadLetters, refusals, isHandled, done: afterChange } = change;
   // A later version of the machine may take a repeat of the event.
   const isKeyLeftUnused = key !== undefined && isUnknownAndIgnored(context.kind, stepper.head, change);
-  const failed = (thrown: unknown): void => {
-    surface(thrown, `the answer to a call of the actor kind ${context.kind.name}`);
-    call.reject(thrown);
-  };
   const done = (): void => {
     afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
     if (call.type === "delete" && (isNew || key === undefined)) call.resolve(isNew);
     else if (call.type === "delete")
-      answerUnapplied(context, callee.id, call, key as string, record !== null).catch(failed);
+      guard(context, call, answerUnapplied(context, callee.id, call, key as string, record !== null));
     else if (record === null && call.type === "get") call.resolve(null);
     else if (record === null) call.reject(missing(context.kind.name, callee.id, call));
     else if (isKeyLeftUnused)
-      answerIgnored(context, callee, call, answerOf(context, call, record, change)).catch(failed);
+      guard(context, call, answerIgnored(context, callee, call, answerOf(context, call, record, change)));
     else call.resolve(answerOf(context, call, record, change));
   };
   const isKept = !isDuplicate && !isKeyLeftUnused && (isNew || call.type !== "delete");
@@ -73,6 +69,14 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     refusals,
     isHandled,
     done,
+  });
+}
+
+/** An error in an answer that follows a lookup must still reach the caller. */
+function guard({ kind }: ShardContext, call: Call, answering: Promise<void>): void {
+  answering.catch((thrown: unknown) => {
+    surface(thrown, `the answer to a call of the actor kind ${kind.name}`);
+    call.reject(thrown);
   });
 }
 

@@ -1,5 +1,5 @@
 /** What follows a failed timer, message or invocation: a retry with backoff, and after the last attempt a pause. */
-import { handoffOf, retryOf } from "../../../../machines/actors/progress.js";
+import { handoffOf, retryOf, withRetry } from "../../../../machines/actors/progress.js";
 import { ADVICE } from "../../../../machines/state/remedies.js";
 import type { StoredError } from "../../../../machines/state/stored-error.js";
 import { SNOOZED } from "../../../../machines/state/handler-outcome.js";
@@ -63,7 +63,7 @@ export function afterFailure(
     message: shortened(error.message, RETRY_MESSAGE_LENGTH_MAX),
   };
   const retry = { serial, failures, retryAtMs: atMs + Math.max(1, delayMs ?? 0), error: brief, isStarted: false };
-  const retries = [...record.retries.filter((each) => each.serial !== serial), retry];
+  const retries = withRetry(record, retry);
   if (delayMs !== null) return { ...record, retries };
   const reason = shortened(
     `${describe(failing)} failed ${failures === 1 ? "once" : `${failures} times`}: ${error.message}`,

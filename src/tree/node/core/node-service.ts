@@ -20,8 +20,6 @@ export interface NodeService {
   readonly prepareDrain?: () => Promise<unknown> | null;
   /** Reports that `node.drain()` has made the node reject new commands. */
   readonly refusingCommands?: () => void;
-  /** Reports that the node has failed for good. It waits for its own calls before it tells its parent. */
-  readonly failing?: () => void;
   /** Reports, perhaps repeatedly, that the failed node has finished the calls that it had accepted. */
   readonly failedAndIdle?: () => void;
   /** Finishes what the failed node was sending in the background. Its restart waits, so this must settle soon. */
