@@ -13,6 +13,10 @@ test.each(SEEDS)("the deploy of seed %i does no harm", async (seed) => {
   expect(calls).toBeGreaterThan(20);
 });
 
+test("a stop waits for the own call of a child process that has no machine", async () => {
+  expect((await simulateDeploy(current, 535)).broken).toEqual([]);
+});
+
 const place = (path: string, kind: Place["kind"], cleanupMs = 0): Place => ({
   path,
   kind,

@@ -71,7 +71,7 @@ export class RestingMachines {
       if (!link.isOpen || !node.owned.stopsInOrder(link.id)) continue;
       const child = link.localCore?.owner as RestingNode | null | undefined;
       if (child) this.#add(child);
-      else if (!link.hasOnlyHandlers) this.#distant.push({ parent: node, link });
+      else if (link.report !== null) this.#distant.push({ parent: node, link });
     }
   }
 
@@ -79,7 +79,7 @@ export class RestingMachines {
   get isIdle(): boolean {
     const isAtWork = ({ core, work }: RestingNode): boolean =>
       core.machine !== null || (core !== this.#core && work.isRelayingForOthers);
-    return this.#distant.length === 0 && !this.#nodes.some(isAtWork);
+    return this.#distant.every(({ link }) => link.hasOnlyHandlers) && !this.#nodes.some(isAtWork);
   }
 
   get machines(): readonly HostedMachine[] {
