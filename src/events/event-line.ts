@@ -62,6 +62,8 @@ export class EventLine implements SessionEvents {
   /** The present session has yet to carry the unconfirmed posts. */
   #mustRepeat = false;
   #hasLeft = false;
+  /** That of a relay's last word. A peer that meets a successor before it has heard that word must assume a loss (EVL4). */
+  #lastWordSeq = 0;
   #cancelTimer: (() => void) | null = null;
   readonly #awaitingAck = new Wakers();
   readonly #awaitingTarget = new Map<string, Wakers>();
@@ -182,14 +184,19 @@ export class EventLine implements SessionEvents {
   /** Whether a stopping node waits for an acknowledgement. */
   get delaysStop(): boolean {
     const channel = this.#channel;
-    if (channel === null || this.#unconfirmed.length === 0) return false;
+    if (channel === null || !this.#awaitsAck) return false;
     const { core, ending } = this.#port.node;
     const isStopYoung = ending.departure.why !== "" && !ending.departure.hadBegunAt(core.now() - SILENCE_AT_STOP_MS);
     return isStopYoung || channel.unansweredMs < SILENCE_AT_STOP_MS;
   }
 
   askForAck(): void {
-    if (this.#unconfirmed.length > 0) this.#channel?.ping();
+    if (this.#awaitsAck) this.#channel?.ping();
+  }
+
+  get #awaitsAck(): boolean {
+    if (this.#unconfirmed.length > 0) return true;
+    return !this.#isPeerLeaving && (this.#channel?.acknowledgedSeq ?? Infinity) < this.#lastWordSeq;
   }
 
   // What the peer says
@@ -283,8 +290,11 @@ export class EventLine implements SessionEvents {
 
   /** Call it after `giveBack`. The node takes no post afterwards. */
   leave(): void {
-    if (!this.#hasLeft) this.#tellLine({ isLeaving: true });
+    if (this.#hasLeft) return;
     this.#hasLeft = true;
+    this.#tellLine({ isLeaving: true });
+    const mayHoldPosts = this.#hasToldRelay && this.#takenUntilMs > this.#port.node.core.now();
+    if (mayHoldPosts && this.direction === "down") this.#lastWordSeq = this.#channel?.sentSeq ?? 0;
   }
 
   /** Call it for a post that arrives after `leave`. The peer must not take it for delivered, even if it misses that news. */
@@ -308,6 +318,7 @@ export class EventLine implements SessionEvents {
     this.#end = end;
     this.#isPeerLeaving = false;
     this.#hasLeft = false;
+    this.#lastWordSeq = 0;
     end.events = this;
     rules.forgetPauses(this.state);
     if (this.#hasToldRelay) this.#tellLine({ isRelay: true });

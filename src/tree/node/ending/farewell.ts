@@ -45,8 +45,8 @@ export class Farewell {
     const { core, uplink, work } = this.#port;
     work.flushDocuments();
     this.#handOver();
-    const isDelivered = this.#port.lastWait();
-    if (isDelivered?.() === false) await untilTrue(core, isDelivered, this.#time.forLastWords);
+    const delivered = this.#untilDelivered();
+    if (delivered !== null) await delivered;
     if (core.isOver) return;
     this.#leaveChildren(why, { staysOpen: false, mayBroadcast: !isTree });
     uplink?.announcer.retire();
@@ -66,10 +66,17 @@ export class Farewell {
    * For the stop hook in which a root resigns. Its children may follow a standby from then on, so they get their events and
    * its last word first. Their sessions stay open for the other hooks.
    */
-  handOverEarly(why: string): void {
+  async handOverEarly(why: string): Promise<void> {
     if (this.#port.core.isOver) return;
     this.#handOver();
     if (this.hasAnswered) this.#leaveChildren(why, { staysOpen: true, mayBroadcast: false });
+    await this.#untilDelivered();
+  }
+
+  /** Returns null if there is nothing to wait for. */
+  #untilDelivered(): Promise<void> | null {
+    const isDelivered = this.#port.lastWait();
+    return isDelivered?.() === false ? untilTrue(this.#port.core, isDelivered, this.#time.forLastWords) : null;
   }
 
   #handOver(): void {
