@@ -20,6 +20,7 @@ import { exits } from "../../tree/node/caller/exits.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { type Executor, InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import { deathEvidenceOf } from "../../tree/node/core/death-evidence.js";
+import { AwaitedReplicas } from "./awaited-replicas.js";
 import {
   directoryEvents,
   type KindListing,
@@ -78,6 +79,7 @@ class HostDirectory {
   /** The paths to notify at the end of this turn, by kind. */
   readonly #unnotified = new Map<string, Set<string>>();
   readonly #alarm: Alarm;
+  #awaited: AwaitedReplicas | null = null;
 
   constructor(port: HostDirectoryPort) {
     this.#port = port;
@@ -120,7 +122,9 @@ class HostDirectory {
     const wasListed = this.#kinds.get(kind)?.get(entry.path)?.entry.boot === entry.boot;
     if (rejection === null && !core.isOver) this.#admit(kind, entry, needsRenewal);
     const ageMs = core.now() - (this.#listedSinceMs.get(this.#kinds.get(kind) ?? {}) ?? core.now());
-    const registration = { rejection, hosts: this.#listing(kind).hosts, wasListed, ageMs, needsRenewal };
+    const awaitsReplicas = (this.#awaited ??= new AwaitedReplicas(this.#port)).hasOtherThan(entry.path);
+    const { hosts } = this.#listing(kind);
+    const registration = { rejection, hosts, wasListed, ageMs, needsRenewal, awaitsReplicas };
     const former = wasListed ? undefined : formerRootOf(core, entry.leaseMs);
     if (former === undefined) return registration;
     const hasDied = deathEvidenceOf(core)?.verdictOn(former.path) !== undefined;

@@ -38,6 +38,10 @@ export function expectReplicas(root: NodeCore, paths: readonly string[], savedMs
   listeners.get(root)?.(expected);
 }
 
+export function expectedReplicasOf(root: NodeCore): ExpectedReplicas | undefined {
+  return expectations.get(root);
+}
+
 /** Calls the root's one listener with what is expected now, if anything, and after each `expectReplicas`. */
 export function onExpectedReplicas(root: NodeCore, listener: (expected: ExpectedReplicas) => void): void {
   listeners.set(root, listener);

@@ -57,8 +57,9 @@ export function workerOptions(process: Process, kinds: Application): Partial<App
 }
 
 /** Returns the options of the process that only makes requests, and that no deploy replaces. */
-export function webOptions(process: Process): Partial<AppOptions> {
+export function webOptions(process: Process, kinds: Application): Partial<AppOptions> {
   return {
+    actors: process.program.webHostsActors === true ? (workerOptions(process, kinds).actors ?? []) : [],
     canBeRoot: false,
     children: process.program.movesDesk ? [] : [{ id: "desk", machine: deskMachine(process) }],
   };

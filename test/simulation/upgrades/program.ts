@@ -43,6 +43,8 @@ export interface Program {
   readonly raisesVersion: boolean;
   /** Whether the desk, to which the accounts send events, is a singleton. Otherwise the web process runs it. */
   readonly movesDesk: boolean;
+  /** Whether the web process, which is never the root, hosts actors too. */
+  readonly webHostsActors?: boolean;
   /** Whether an actor's promise runs until its signal aborts, and so outlasts every stop. */
   readonly hasExport: boolean;
   /** How long the export and the desk need after their signals abort. */

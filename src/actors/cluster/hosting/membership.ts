@@ -5,6 +5,7 @@
  * AM2. A root that did not know this host may be new, or may have been cut off from all hosts. Hosts that it does not
  *      list yet are then assumed to live until the list is one lease old, or there is a verdict on their death. For
  *      the former root's replica, that lease began with the election.
+ * AM3. A host that has never had a whole list claims nothing while a new root waits for replicas.
  */
 import type { HostEntry, HostRejection, HostReport } from "../../../../machines/actors/hosts.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
@@ -42,6 +43,8 @@ export class Membership {
   isAdmitted = false;
   /** True if the last request got no answer. */
   isOutOfTouch = false;
+  /** Whether `others` has every host that may live (AM3). */
+  hasWholeList = false;
   /** When the request was sent that the root has last answered. */
   listedAtMs = -Infinity;
   readonly #port: MembershipPort;
@@ -148,7 +151,7 @@ export class Membership {
     }
   }
 
-  #accept({ rejection, hosts, wasListed, ageMs, needsRenewal, formerRoot }: Registration): void {
+  #accept({ rejection, hosts, wasListed, ageMs, needsRenewal, formerRoot, awaitsReplicas }: Registration): void {
     const { core } = this.#port.runtime;
     const nowMs = core.now();
     if (!wasListed && this.isAdmitted) {
@@ -166,6 +169,7 @@ export class Membership {
     const assumed = Array.from(this.#assumed.values(), ({ host }) => host);
     this.others = [...hosts.filter(({ path }) => path !== core.path), ...assumed];
     this.isAdmitted = rejection === null;
+    this.hasWholeList ||= awaitsReplicas !== true;
     this.isOutOfTouch = false;
     this.#needsRenewal = needsRenewal;
     if (needsRenewal || this.#port.runtime.isRoot) return;

@@ -344,6 +344,7 @@ export class ShardKeeper {
   }
 
   #mayClaim(shard: number): boolean {
+    if (!this.membership.hasWholeList) return false; // AM3
     const setback = this.#setbacks.get(shard);
     if (setback === undefined) return true;
     const { core } = this.#port.runtime;
