@@ -17,6 +17,10 @@ test("a stop waits for the own call of a child process that has no machine", asy
   expect((await simulateDeploy(current, 535)).broken).toEqual([]);
 });
 
+test("a call that a stopping node only rejects does not let its successor start early", async () => {
+  expect((await simulateDeploy(current, 117)).broken).toEqual([]);
+});
+
 const place = (path: string, kind: Place["kind"], cleanupMs = 0): Place => ({
   path,
   kind,

@@ -5,7 +5,7 @@
  * PST1. The predecessor is told to stop only when the successor has announced itself again after our rejection. A single
  *       announcement may be a late one of a dead process.
  * PST2. The successor is admitted at once when the predecessor has left, does not answer, or has had `handoverMs`.
- * PST3. A child without children that still has calls after a second finishes them beside its successor, so that a long call
+ * PST3. A child without children that has had calls for a whole second finishes them beside its successor, so that a long call
  *       holds up no others.
  */
 import { HANDOVER_REASON } from "../../protocol/handover.js";
@@ -34,6 +34,8 @@ interface Wait {
   announcement: ReadyAnnounce;
   isConfirmed: boolean;
   toldAtMs: number;
+  /** When the predecessor last had no call. One that it only rejects is soon gone. */
+  idleAtMs: number;
   isOver: boolean;
 }
 
@@ -71,7 +73,8 @@ export class PredecessorStops {
     const isWaiting = announcement.epoch.length === 0 && announcement.autonomous !== true;
     if (hasOnlyHandlers || !isWaiting || state !== "alive" || link.isLost || core.options.handoverMs === 0)
       return false;
-    const wait = { session, sinceMs: core.now(), announcement, isConfirmed: false, toldAtMs: -Infinity, isOver: false };
+    const times = { sinceMs: core.now(), idleAtMs: core.now(), toldAtMs: -Infinity };
+    const wait = { session, ...times, announcement, isConfirmed: false, isOver: false };
     this.#waits.set(link, wait);
     link.isInDoubt = !link.isLocal;
     link.channel?.probe();
@@ -87,7 +90,8 @@ export class PredecessorStops {
     const isSilent = link.isLost || (link.isInDoubt && waitedMs >= FIRST_ANSWER_MS);
     const isOverdue = waitedMs >= core.options.handoverMs;
     if (isOverdue && !wait.isConfirmed) return void this.#waits.delete(link);
-    const mayOverlap = link.report?.nodes === 1 && link.pending > 0 && waitedMs >= OVERLAP_AFTER_MS; // PST3
+    if (link.pending === 0) wait.idleAtMs = core.now();
+    const mayOverlap = link.report?.nodes === 1 && core.now() - wait.idleAtMs >= OVERLAP_AFTER_MS; // PST3
     if (isSilent || isOverdue || mayOverlap) return this.#admit(link, wait); // PST2
     if (wait.isConfirmed && core.now() >= wait.toldAtMs + REPEAT_MS) {
       wait.toldAtMs = core.now();
