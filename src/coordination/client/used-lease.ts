@@ -30,6 +30,8 @@ export interface UsedLeasePort {
   readonly signal: AbortSignal;
   /** Something that this process waits for has happened. */
   notified(notice: Told): void;
+  /** Something depends on the lease, and nothing did before. */
+  used(): void;
 }
 
 /** Short, so that a lease does not run out in a pause while the host could answer again. In milliseconds. */
@@ -150,6 +152,7 @@ export class UsedLease {
   #countUse(): () => void {
     let isUsing = true;
     this.#uses++;
+    if (this.#uses === 1) this.#port.used();
     return () => {
       if (isUsing && --this.#uses === 0) this.#unused();
       isUsing = false;
