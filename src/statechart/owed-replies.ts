@@ -16,6 +16,10 @@ export class OwedReplies {
     this.#send = send;
   }
 
+  get replyTos(): string[] {
+    return Array.from(this.#owed.keys());
+  }
+
   add(replyTo: string): void {
     rememberLatest(this.#owed, replyTo, Infinity, OWED_MAX);
   }
@@ -32,7 +36,7 @@ export class OwedReplies {
 
   /** Returns a function after which no stop waits for the present questions. They are still refused at the end. */
   mark(): () => void {
-    const present = Array.from(this.#owed.keys());
+    const present = this.replyTos;
     return () => present.forEach((replyTo) => this.limit(replyTo, -Infinity));
   }
 

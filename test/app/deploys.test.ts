@@ -1,8 +1,11 @@
 /** What the replicas that go on see of a deploy, in virtual time. `test/simulation/upgrades` draws whole programs. */
 import { beforeEach, expect, it } from "vitest";
-import { createMachine, fromPromise } from "xstate";
+import { assign, createMachine, fromPromise } from "xstate";
 import { actorKind, type App, type AppOptions, liveKind } from "../../src/app.js";
+import { reply } from "../../src/index.js";
 import { SimulatedWorld } from "../../src/testing/index.js";
+import { machineOf } from "../actors/three-kinds.js";
+import type { Args } from "../actors/asks/kit.js";
 import { SOURCES } from "../simulation/upgrades/library.js";
 import { Storage } from "../simulation/upgrades/storage.js";
 import { sleep } from "../simulation/upgrades/work.js";
@@ -116,5 +119,21 @@ it("a deploy that changes a schedule logs no warning", async () => {
   await start("new", ticking(7_200_000));
   await settled(old.stop());
   await world.run(11 * 60_000);
+  expect(warnings).toEqual([]);
+});
+
+it.each(["the root", "another replica"])("a live actor answers what it owes when %s stops", async (who) => {
+  const keep = assign(({ event }: Args) => ({ kept: [event["replyTo"]] }));
+  const answer = reply(({ context }: Args) => context.kept[0] as string, "done");
+  const invoke = { src: fromPromise(() => sleep(world.clock, 300)), onDone: { target: "idle", actions: answer } };
+  const states = { idle: { on: { work: { target: "busy", actions: keep } } }, busy: { invoke } };
+  const device = liveKind("device", machineOf({ context: { kept: [] }, initial: "idle", states }));
+  const [first, second] = [await start("first"), await start("second")];
+  const [leaving, staying] = who === "the root" ? [first, second] : [second, first];
+  await settled(leaving.live.of(device).start("one"));
+  const asked = staying.live.of(device).ask("one", { type: "work" } as never);
+  await settled(leaving.live.of(device).until("one", "busy"));
+  const [outcome] = await settled(Promise.all([asked, leaving.stop()]));
+  expect(outcome).toBe("done");
   expect(warnings).toEqual([]);
 });

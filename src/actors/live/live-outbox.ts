@@ -8,6 +8,7 @@ import { sleep } from "../../base/async/sleep.js";
 import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
 import { DroppedEvents } from "../../events/dropped-events.js";
 import { typeOf } from "../../tree/protocol/post.js";
+import { replyToOf } from "../../tree/protocol/reply.js";
 import { copyOfEvent } from "../../machine-nodes/events/event-copy.js";
 import type { Endpoint } from "../../node-api/node.js";
 import { runtimeOf } from "../../node-api/runtime-of.js";
@@ -50,7 +51,14 @@ export function eventsInFlight(node: Endpoint, target: string): Promise<unknown>
   return outboxes.get(node)?.latest.get(target);
 }
 
+/** The `replyTo` of each question that the node has on its way to a live actor. */
+export function questionsInFlight(node: Endpoint): readonly string[] {
+  return Array.from(outboxes.get(node)?.questions.values() ?? []);
+}
+
 class LiveOutbox {
+  /** The `replyTo` of each question in flight, by its delivery. */
+  readonly questions = new Map<Promise<unknown>, string>();
   /** The latest event in flight for each `kind/id`. */
   readonly latest = new Map<string, Promise<unknown>>();
   readonly #node: Endpoint;
@@ -93,6 +101,10 @@ class LiveOutbox {
     if (sender !== undefined) followEventToLiveActor(runtime.core, sender, settled);
     this.latest.set(target, settled);
     void settled.then(() => this.latest.get(target) === settled && this.latest.delete(target));
+    const replyTo = replyToOf(copy);
+    if (replyTo === undefined) return;
+    this.questions.set(settled, replyTo);
+    void settled.then(() => this.questions.delete(settled));
   }
 
   /** A new question follows only the answer to the last one, so the events keep their order. */
