@@ -9,17 +9,20 @@
  * WSS2. If none answers, the signal is neither applied nor dropped: its sender gets an error, or it stays queued.
  * WSS3. Only the declaration of the run's version checks. Once that is no longer deployed, the signal passes unchecked.
  * WSS4. A queued signal stays queued while its schema hangs, and for `RETRY_MS` while it throws.
+ * WSS5. A deploy may be why none answers. So the sender's error, or the report of a queued signal, waits for a successor.
  */
 import { createHash } from "node:crypto";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import { decodeRecord, encodeRecord } from "../../../machines/workflows/typed-values.js";
 import { withDeadline } from "../../base/async/deadline.js";
+import { sleep } from "../../base/async/sleep.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { invalidData } from "../../base/data-checks.js";
 import { WrongStateError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import type { Endpoint } from "../../node-api/node.js";
+import { SUCCESSOR_WAIT_MS } from "../../tree/node/children/vacancies.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
 import { boundedJson } from "../definition/json.js";
@@ -51,7 +54,7 @@ interface Question {
 type Verdict =
   | { readonly value: unknown }
   | { readonly issues: string }
-  | { readonly failure: string; readonly hasThrown: boolean };
+  | { readonly failure: string; readonly hasThrown: boolean; readonly isUnanswered?: true };
 
 /** Null if the process lacks the declaration, and `otherVersion` if it has only those of other versions. */
 type Answer = Verdict | "otherVersion" | null;
@@ -61,6 +64,7 @@ const schemasContract = contract("signalSchemas", 1, { check: operation<Question
 const CHECK_MS = 3_000;
 const ANSWER_MS = CHECK_MS + 1_000;
 const RETRY_MS = 300_000;
+const ASK_AGAIN_MS = 250;
 
 export class SignalSchemas {
   readonly #port: SchemasPort;
@@ -113,7 +117,7 @@ export class SignalSchemas {
 
   /** Returns the value to apply. @throws InvalidOptionError; WrongStateError if it cannot be checked now */
   async check(workflow: WorkflowName, name: string, value: unknown): Promise<unknown> {
-    const verdict = await this.#decide({ workflow, name, value });
+    const verdict = await this.#decideAcrossDeploy({ workflow, name, value });
     if ("failure" in verdict) throw new WrongStateError(`cannot check the signal ${name}: ${verdict.failure}`);
     if ("issues" in verdict) throw invalid(value, verdict.issues);
     return verdict.value;
@@ -121,7 +125,7 @@ export class SignalSchemas {
 
   /** Returns a queued signal with the value to apply. @throws InvalidOptionError; another error if it cannot be checked now */
   async checkQueued(queued: StoredSignal): Promise<QueuedSignal> {
-    const { unchecked, id, key, name, value } = queued;
+    const { unchecked, id, key, name, value, sentMs = -Infinity } = queued;
     if (unchecked === undefined) return queued;
     const verdict = await this.#decide({ workflow: unchecked, name, value });
     if ("value" in verdict) return { ...queued, value: verdict.value };
@@ -129,7 +133,9 @@ export class SignalSchemas {
     if (verdict.hasThrown && this.#noteThrow(key) >= RETRY_MS) throw invalid(value, verdict.failure); // WSS4
     // What a schema throws may quote the value. An orchestrator would not report a WrongStateError.
     const why = verdict.hasThrown ? "its schema has thrown an error" : verdict.failure;
-    throw new Error(`the signal ${name} for run ${id} stays queued: ${why}`);
+    const message = `the signal ${name} for run ${id} stays queued: ${why}`;
+    const isRecent = wallMs(this.#port.node.clock) - sentMs < SUCCESSOR_WAIT_MS;
+    throw isUnanswered(verdict) && isRecent ? new WrongStateError(message) : new Error(message); // WSS5
   }
 
   /** Whether the signal is from before this process, and so may have been valid by the schema of an earlier release. */
@@ -145,6 +151,18 @@ export class SignalSchemas {
     for (const [other, ms] of this.#throwingSinceMs)
       if (other !== key && nowMs - ms > 2 * RETRY_MS) this.#throwingSinceMs.delete(other);
     return nowMs - sinceMs;
+  }
+
+  /** WSS5 */
+  async #decideAcrossDeploy(question: Question): Promise<Verdict> {
+    const { node, signal } = this.#port;
+    const untilMs = node.clock.now() + SUCCESSOR_WAIT_MS;
+    for (;;) {
+      const verdict = await this.#decide(question);
+      if (!isUnanswered(verdict) || node.clock.now() >= untilMs) return verdict;
+      await sleep(node.clock, ASK_AGAIN_MS, signal);
+      signal.throwIfAborted();
+    }
   }
 
   #decide(question: Question): Promise<Verdict> {
@@ -186,20 +204,27 @@ export class SignalSchemas {
     const peers = await state.peers();
     const definers = peers.filter(({ workflows = [] }) => workflows.some((each) => each.name === workflow.name));
     let failure = "";
-    let isDeployed = definers.length > 0;
+    let hasOtherVersion = false;
     for (const peer of new Set([...definers, ...peers])) {
       try {
         const path = pathOf(peer);
         const answer = await node.call(path, schemasContract.check, encodeRecord(question), { timeoutMs: ANSWER_MS });
-        if (answer === "otherVersion") isDeployed = true;
+        if (answer === "otherVersion") hasOtherVersion = true;
         else if (answer !== null) return decodeRecord(answer);
       } catch (error) {
         if (codeOf(error) !== "UNKNOWN_COMMAND" && definers.includes(peer)) failure = ` (${textOf(error)})`;
       }
     }
-    if (isDeployed && failure === "") return { value }; // WSS3
+    if (failure === "" && (hasOtherVersion || (await this.#isAnyStillPeer(definers)))) return { value }; // WSS3
     const why = `no process that defines the workflow ${workflow.name} answers${failure}; start one`;
-    return { failure: why, hasThrown: false }; // WSS2
+    return { failure: why, hasThrown: false, isUnanswered: true }; // WSS2
+  }
+
+  /** A call to a peer that has left reaches its successor, which may not have its declarations yet. */
+  async #isAnyStillPeer(asked: readonly Peer[]): Promise<boolean> {
+    if (asked.length === 0) return false;
+    const peers = await this.#port.state.peers();
+    return asked.some(({ id }) => peers.some((peer) => peer.id === id));
   }
 
   #serve(): void {
@@ -213,6 +238,10 @@ export class SignalSchemas {
     };
     onAbort(signal, node.serve(schemasContract, { check }));
   }
+}
+
+function isUnanswered(verdict: Verdict): boolean {
+  return "isUnanswered" in verdict;
 }
 
 function invalid(value: unknown, issues: string): Error {
