@@ -5,9 +5,11 @@
  * node that does not, the orchestrator measures it from the call.
  */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
-import { sleepForLimit } from "../../base/async/sleep.js";
+import { sleep, sleepForLimit } from "../../base/async/sleep.js";
 import { CommandError } from "../../base/errors.js";
+import { codeOf } from "../../base/mishaps.js";
 import type { Endpoint } from "../../node-api/node.js";
+import { shutdownMsOf } from "../../tree/node/core/services.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import { stepsContract, stepTimeoutsContract } from "./agents.js";
@@ -59,7 +61,13 @@ async function call(node: Endpoint, attempt: Attempt, meta: Meta | null, signal:
   }
 }
 
-function measuresTimeouts(node: Endpoint, { assignment }: Attempt, signal: AbortSignal): Promise<boolean> {
+/** A stopping node may refuse the question while it finishes the step, so the step gets the time of a stop. */
+async function measuresTimeouts(node: Endpoint, { assignment }: Attempt, signal: AbortSignal): Promise<boolean> {
   const options = { timeoutMs: CALL_MS, signal, onOverload: "wait" } as const;
-  return node.call(assignment.step.node ?? "", stepTimeoutsContract.areMeasured, null, options).catch(() => false);
+  try {
+    return await node.call(assignment.step.node ?? "", stepTimeoutsContract.areMeasured, null, options);
+  } catch (error) {
+    if (codeOf(error) === "DRAINING") await sleep(node.clock, shutdownMsOf(node), signal);
+    return signal.aborted; // then the step's own answer counts
+  }
 }
