@@ -186,7 +186,7 @@ describe("a signal from a process without its schema", () => {
     await world.run(4_000);
     await start("next", declaring);
     expect((await settled(web.workflows.result(id))).steps["approve"]?.result).toBe("ada!");
-    expect(warnings.filter(({ event }) => event === "app.workflowsDelayed")).toEqual([]);
+    expect(warnings).toEqual([]);
   });
 
   it("fails if no successor comes", async () => {
