@@ -7,6 +7,7 @@ import { constants } from "node:os";
 import { basename, dirname } from "node:path";
 import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { LeaseReader } from "../base/async/leased-signals.js";
 import { codeOf, textOf, withCode } from "../base/mishaps.js";
 import { redactSecrets } from "../base/secrets.js";
 import { AttachedOutput } from "./attached-output.js";
@@ -70,13 +71,15 @@ export class Program implements Spawned {
   readonly #ending = new AbortController();
   #isStopping = false;
 
-  /** Rejects with an error that names the program, or its directory if that is at fault. */
-  static async spawn(command: Command, signal: AbortSignal): Promise<Program> {
+  /** Rejects with an error that names the program, or its directory if that is at fault. It starts under no lost lease. */
+  static async spawn(command: Command, signal: AbortSignal, lease?: LeaseReader): Promise<Program> {
     const { file, args, env, cwd, job } = command;
     const hasInput = job?.hasInput ?? command.isAttached;
     const [pipes, input] = await Promise.all([openOutputPipes(), hasInput ? openInputPipe() : null]);
     try {
       const invocation = await invocationOf(file, args, { env, cwd });
+      // After a stall, this comes before the lease's own timer.
+      if (lease?.() === 0) throw withCode(new Error("the lease of its lock is lost"), "LEASE_LOST");
       signal.throwIfAborted();
       const child = spawn(invocation.command, invocation.args, {
         ...invocation.options,

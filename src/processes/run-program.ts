@@ -70,11 +70,11 @@ export async function runProgram(
   const lines = new LineCalls(options.onLine, fail);
   try {
     signal.throwIfAborted();
-    const running = await Program.spawn(command, signal);
+    const lease = leaseOfProgram(options.signal);
+    const running = await Program.spawn(command, signal, lease);
     const onLine = options.onLine && ((line: string): void => lines.call(line));
     const onTooLong = (): void => fail(lineTooLong(running.info.name));
     const reader = new LineReader(running.stdout as Readable, onLine, onTooLong);
-    const lease = leaseOfProgram(options.signal);
     if (lease !== undefined) void killWithLease(running, lease);
     const exit = await supervise(running, input, lines, signal);
     await reader.finish();

@@ -35,7 +35,9 @@ const DEADLINE_STEP_MS = 10;
  *
  * A line `@ SECONDS -ID -ID SECONDS -ID` replaces all deadlines: wait, kill these groups, wait again. `read` has no
  * portable timeout, so one subshell keeps the time for all groups. It stays until it is cancelled, so that its process id
- * is not reused.
+ * is not reused. Its trap can run before `sleeper` is set, and `wait` without an operand would wait out the sleep.
+ *
+ * BusyBox's `kill` fails for a `--` after the signal's name, so that form must not be used as a test.
  */
 const SHELL_PROGRAM = `# fractal-tree watchdog
 trap '' HUP INT TERM
@@ -43,7 +45,7 @@ groups=' '
 timer=
 nap() { sleep "$1" & sleeper=$!; wait $sleeper; }
 keep_deadlines() {
-  trap 'kill -s KILL $sleeper; wait $sleeper; exit' USR1
+  trap 'kill -s KILL $sleeper; wait "$sleeper"; exit' USR1
   for word in $1; do
     case $word in -*) kill -s 0 $$ && kill -s KILL -- "$word" ;; *) nap "$word" || nap "\${word%.*}" ;; esac
   done
@@ -82,7 +84,7 @@ while [ "$groups" != ' ' ]; do
     id=\${group#*:}
     case $group in leader-*) kill -s 0 "$id" || { kill -s TERM -- "-$id"; group=TERM:$id; } ;; esac
     case $group in wait:*) awaited=$id ;; *) awaited=-$id ;; esac
-    if [ $polls -lt ${POLLS} ] && kill -s 0 -- "$awaited"; then left="$left$group "; else kill -s KILL -- "-$id"; fi
+    if [ $polls -lt ${POLLS} ] && kill -0 "$awaited"; then left="$left$group "; else kill -s KILL -- "-$id"; fi
   done
   groups=$left
   polls=$((polls + 1))

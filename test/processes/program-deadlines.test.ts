@@ -1,6 +1,9 @@
 /** A program is killed before its machine's successor starts, and when its lease runs out. */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createMachine, fromPromise } from "xstate";
 import { tieToLease } from "../../src/base/async/leased-signals.js";
@@ -9,9 +12,11 @@ import { holdLock, hosting, locks } from "../../src/services.js";
 import { Watchdog } from "../../src/processes/watchdog.js";
 import { needsPosix } from "../support/needs-posix.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { providedProgram } from "../support/required-programs.js";
 import { watchdogOf } from "../support/watchdog.js";
 import { jam } from "../machine-nodes/slow-work.js";
 import { isRunning } from "./processes.js";
+import { moduleUrl } from "./program-url.js";
 
 needsPosix("signals");
 
@@ -96,9 +101,35 @@ it("lets a program outlast many leases that are renewed", async () => {
   await expect(runProgram("sleep", ["1.5"], { signal })).resolves.toBeUndefined();
 });
 
-describe.each(["/bin/sh", "/bin/bash", "/no/shell"])("the watchdog with the shell %s", (shell) => {
-  function watched(count: number) {
-    const watchdog = new Watchdog(shell);
+it("starts no program under a lease that was lost while it prepared the start", async () => {
+  const { signal } = new AbortController();
+  let leftMs = 700;
+  tieToLease(signal, () => () => leftMs);
+  const file = join(scratchFolder(), "started");
+  const run = runProgram("touch", [file], { signal });
+  leftMs = 0;
+  await expect(run).rejects.toMatchObject({ code: "LEASE_LOST" });
+  expect(existsSync(file)).toBe(false);
+});
+
+function scratchFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), "fractal-tree-shell-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+/** Returns a program that runs this shell. `edit` is a command of `sed` for the watchdog's text. */
+function wrapped(shell: string, edit = ""): string {
+  if (shell === "/no/shell") return shell;
+  const command = shell === "BusyBox" ? `${providedProgram("BusyBox")} sh` : shell;
+  const file = join(scratchFolder(), "sh");
+  writeFileSync(file, `#!/bin/sh\nexec ${command} -c "$(printf %s "$2" | sed '${edit}')" "$3"\n`, { mode: 0o755 });
+  return file;
+}
+
+describe.each(["/bin/sh", "/bin/bash", "BusyBox", "/no/shell"])("the watchdog with the shell %s", (shell) => {
+  function watched(count: number, edit?: string) {
+    const watchdog = new Watchdog(wrapped(shell, edit));
     const sleepers = Array.from({ length: count }, () => spawn("sleep", ["100"], { detached: true }));
     for (const sleeper of sleepers) {
       const unwatch = watchdog.watch(sleeper.pid as number, "KILL");
@@ -122,6 +153,29 @@ describe.each(["/bin/sh", "/bin/bash", "/no/shell"])("the watchdog with the shel
       [null, "SIGKILL"],
     ]);
     expect(running()).toEqual([false, false, true, true]);
+  });
+
+  it.skipIf(shell === "/no/shell")("hears a deadline that comes while it begins to wait for the last", async () => {
+    await expect.poll(() => watchdogOf(process.pid)).toBeNaN();
+    const mark = join(scratchFolder(), "waits");
+    const { setDeadlines, ended } = watched(1, `s|& sleeper=|\\& touch ${mark}; sleep 0.5; sleeper=|`);
+    setDeadlines(1_000_000);
+    await expect.poll(() => existsSync(mark)).toBe(true);
+    const group = watchdogOf(process.pid);
+    onTestFinished(() => void process.kill(-group, "SIGKILL"));
+    setDeadlines(0);
+    expect(await ended(0)).toEqual([null, "SIGKILL"]);
+  });
+
+  it("gives an orphan its time to stop", async () => {
+    const script = "trap 'sleep 0.5; exit 7' TERM; echo; while :; do sleep 1; done 2>/dev/null";
+    const orphan = spawn("sh", ["-c", script], { detached: true });
+    onTestFinished(() => void orphan.kill("SIGKILL"));
+    await once(orphan.stdout, "data");
+    const watch = `new Watchdog("${wrapped(shell)}").watch(${orphan.pid}, "TERM");`;
+    const owner = `import { Watchdog } from "${moduleUrl("watchdog.js").href}"; ${watch}`;
+    spawn(process.execPath, ["--input-type=module", "-e", owner], { stdio: "inherit" });
+    expect(await once(orphan, "exit")).toEqual([7, null]);
   });
 
   it("keeps the deadlines when it is killed and replaced", async () => {

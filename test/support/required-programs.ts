@@ -71,6 +71,10 @@ const PROGRAMS = {
     homebrew: "tmux",
     search: () => onPath("tmux"),
   },
+  BusyBox: {
+    debian: { name: "busybox", programs: ["bin/busybox", "usr/bin/busybox"], probe: "--help" },
+    search: () => onPath("busybox"),
+  },
   git: {
     debian: {
       name: "git",
