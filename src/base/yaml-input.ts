@@ -1,5 +1,5 @@
 /** Parses users' YAML. Its errors give a position and a cause but never quote the text, which may contain passwords. */
-import { type Document, type ErrorCode, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
+import { type Document, type ErrorCode, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from "yaml";
 import { InputError } from "./text-input.js";
 
 /** A key of a map, or an entry of a list. */
@@ -32,17 +32,34 @@ const REASONS: Readonly<Partial<Record<ErrorCode, string>>> = {
   TAG_RESOLVE_FAILED: `a value starts with an unknown tag (!); ${QUOTE_IT}`,
 };
 
+/** Any space but the ordinary one, as a line's indentation or after its first colon. YAML takes it for a part of a word. */
+const ODD_SPACE = /^[ -]*(?:[\w.-]+: *)?(?! )\p{Zs}/gmu;
+const ODD_SPACE_REASON = "a no-break space, as from a web page, stands for an ordinary one; type it again";
+
 /** Parses the result of `decodeStrictly`. @throws InputError */
 export function parseYaml(text: string): ParsedYaml {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { prettyErrors: false, merge: true, logLevel: "error", lineCounter });
+  const oddSpace = offsetOfOddSpace(text, document);
+  if (oddSpace !== undefined) throw errorAt(lineCounter, oddSpace, ODD_SPACE_REASON);
   // A warning means that a part of a value would be dropped, such as an unknown tag.
   const problem = document.errors[0] ?? document.warnings[0];
-  if (problem !== undefined) {
-    const { line, col } = lineCounter.linePos(problem.pos[0]);
-    throw new InputError(reasonOf(problem.code), { line, column: col });
-  }
+  if (problem !== undefined) throw errorAt(lineCounter, problem.pos[0], reasonOf(problem.code));
   return { data: dataOf(document), fields: fieldsOf(document, lineCounter) };
+}
+
+function errorAt(lineCounter: LineCounter, offset: number, reason: string): InputError {
+  const { line, col } = lineCounter.linePos(offset);
+  return new InputError(reason, { line, column: col });
+}
+
+/** Quoted texts and blocks of text may hold any space. */
+function offsetOfOddSpace(text: string, document: Document): number | undefined {
+  const offsets = Array.from(text.matchAll(ODD_SPACE), ({ index, 0: match }) => index + match.length - 1);
+  if (offsets.length === 0) return undefined;
+  const texts: (readonly number[])[] = [];
+  visit(document, { Scalar: (_, { type, range }) => void (type !== "PLAIN" && range && texts.push(range)) });
+  return offsets.find((offset) => !texts.some(([start = 0, end = 0]) => start <= offset && offset < end));
 }
 
 function reasonOf(code: ErrorCode): string {

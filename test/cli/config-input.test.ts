@@ -52,6 +52,8 @@ describe("a mistake prints no secret", () => {
     ["dashboard:\n  token: !hunter2secret", "line 2, column 10: a value starts with an unknown tag"],
     ["```yaml\ndashboard: { token: hunter2secret }\n```", "line 1, column 1"],
     ["dashboard:\n\ttoken: hunter2secret", "line 2, column 1: a tab is used for indentation"],
+    ["dashboard:\n  token:\u00A0hunter2secret", "line 2, column 9: a no-break space"],
+    ["dashboard:\n\u00A0\u00A0token: hunter2secret", "line 2, column 1: a no-break space"],
     ["dashboard:\n  token: |hunter2secret", "line 2"],
     ['dashboard:\n  token: "a"hunter2secret', "line 2"],
     ['dashboard:\n  token: "\\Uhunter2secret"', "backslash"],
