@@ -48,11 +48,6 @@ describe("a snapshot that does not fit", () => {
     ["an added invocation", withUnpaid({ ...UNPAID, invoke: [UNPAID.invoke, { id: "x", src: idle }] }), "invokes x"],
     ["new child states", withUnpaid({ ...UNPAID, initial: "a", states: { a: {} } }), "exactly one active child"],
     ["a callback that became a machine", withUnpaid(UNPAID, { watcher: createMachine({}) }), "in the child watch"],
-    [
-      "a migration without a new version",
-      order({ ...RENAMED, version: undefined }, { migrate: (snapshot) => snapshot }),
-      "migrate did not run, because the machine's version is unchanged",
-    ],
     ["a migration that throws", order({ version: "2" }, { migrate: () => JSON.parse("{") }), "migrate failed"],
     [
       "an async migration",
@@ -114,6 +109,19 @@ describe("a snapshot that does not fit", () => {
 });
 
 describe("migrate", () => {
+  it("is named if it did not run, because the version is unchanged", async () => {
+    const rig = await withStored(order({ version: "2" }));
+    const shard = await rig.host(order(RENAMED, { migrate: (snapshot) => snapshot }));
+    await expect(rig.run(shard.send("o", { type: "pay" }))).rejects.toThrow(
+      "migrate did not run, because the machine's",
+    );
+  });
+
+  it("is rejected for a machine without a version, because it would never run", () => {
+    const declare = () => actorKind("order", createMachine({}), { migrate: (snapshot) => snapshot });
+    expect(declare).toThrow("machine.version must be a version");
+  });
+
   const versions: string[] = [];
   const next = order(RENAMED, {
     migrate: (snapshot, from) => {
