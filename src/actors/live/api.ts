@@ -67,7 +67,10 @@ export interface LiveCallOptions {
 
 /** The options of `send`. */
 export interface LiveSendOptions extends LiveCallOptions {
-  /** An actor does not apply an event whose key is among its last 1,000, and answers with its current view. @default none */
+  /**
+   * An actor does not apply an event whose key is among its last 1,000, and answers with its current view. If that key came
+   * with another type of event, the call rejects with `ACTOR_KEY_REUSED`. @default none
+   */
   readonly idempotencyKey?: string;
 }
 

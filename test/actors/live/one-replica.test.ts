@@ -126,6 +126,16 @@ describe("a live actor", () => {
     expect((await chargers.get("a"))?.context.seen).toEqual([1]);
   });
 
+  it("rejects a key that another type of event has used", async () => {
+    await using app = await testApp(OPTIONS);
+    const chargers = app.live.of(charger);
+    await chargers.start("a");
+    await chargers.send("a", { type: "add", item: 1 }, { idempotencyKey: "k" });
+    const reused = { code: "ACTOR_KEY_REUSED", outcome: "notStarted" };
+    await expect(chargers.send("a", { type: "start" }, { idempotencyKey: "k" })).rejects.toMatchObject(reused);
+    expect((await chargers.get("a"))?.value).toBe("idle");
+  });
+
   it("is refused beyond actorsMax, unless it replaces one", async () => {
     await using app = await testApp(OPTIONS);
     const chargers = app.live.of(liveKind("charger", machine, { actorsMax: 1 }));
