@@ -2,17 +2,25 @@
 import type { AnyEventObject } from "xstate";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { machineProbes } from "../../machine-nodes/machine-probes.js";
+import { copyOfEvent } from "../../machine-nodes/events/event-copy.js";
 import type { Endpoint } from "../../node-api/node.js";
 import { runtimeOf } from "../../node-api/runtime-of.js";
 import { notePassedOn, surroundingsOf } from "../../statechart/host.js";
 import { requireHost } from "../../statechart/logic.js";
 import { actorNameOf } from "../../statechart/sender-claims.js";
 import { actorOperation } from "../directory/protocol.js";
-import { durableKindNames } from "../kind/declared-kinds.js";
-import { denialOf, type Messenger, type OutgoingMessage, replicaMessengerOf } from "../kind/messenger.js";
+import { declaredKind, durableKindNames } from "../kind/declared-kinds.js";
+import {
+  denialOf,
+  type LiveSender,
+  type LiveWay,
+  type Messenger,
+  type OutgoingMessage,
+  replicaMessengerOf,
+} from "../kind/messenger.js";
 import { checkEvent, checkId } from "../shard/checks.js";
-import { liveOutboxOf } from "./live-outbox.js";
-import { type LiveSender, liveSenders } from "./live-senders.js";
+import { type LiveMessage, liveOutboxOf } from "./live-outbox.js";
+import { liveSenders } from "./live-senders.js";
 import { SEND } from "./messages.js";
 import { ownOutboxOf } from "./outbox.js";
 import { proxyOf } from "../../node-api/proxy.js";
@@ -39,13 +47,29 @@ export function post(
   const isTested = machineProbes.has(runtimeOf(host).core.options.transport);
   if (isTested) return;
   const sender = actorNameOf(system) ?? host.path;
-  if (live === undefined) return postToDurable(host, { ...message, sender });
-  const asDurable = (copy: AnyEventObject): void => postToDurable(host, { ...message, event: copy, sender });
+  if (live !== undefined) return postToLive(host, { kind, id, event, sender }, live, { mayBeDurable });
+  if (message.create !== undefined || declaredKind(kind) !== undefined)
+    return postToDurable(host, { ...message, sender });
+  const own = { kind, id, event: copyOfEvent(event), sender };
+  const asLive: LiveWay = {
+    loadSender: async () => (await import("./checked-kind.js")).senderByName(kind),
+    send: (liveSender) => postToLive(host, own, liveSender, { mayBeDurable }),
+  };
+  postToDurable(host, { ...own, asLive });
+}
+
+function postToLive(
+  host: Endpoint,
+  message: LiveMessage,
+  live: LiveSender,
+  { mayBeDurable }: { readonly mayBeDurable: boolean },
+): void {
+  const asDurable = (copy: AnyEventObject): void => postToDurable(host, { ...message, event: copy });
   const via = replicaMessengerOf(host)?.node ?? host;
   const denial = denialOf(host, via, SEND);
   // A name may yet turn out to mean a durable kind, so a denied event is dropped only when its turn comes.
   const send: LiveSender = denial === null ? live : () => Promise.reject(denial);
-  liveOutboxOf(via).send({ kind, id, event, sender }, send, mayBeDurable ? asDurable : undefined);
+  liveOutboxOf(via).send(message, send, mayBeDurable ? asDurable : undefined);
 }
 
 /** A replica or a proxy keeps the message, which must outlive a child that sends it in its last step. */
