@@ -2,7 +2,7 @@
 import { constants } from "node:os";
 import { type WaitOptions, withDeadline } from "../base/async/deadline.js";
 import { InvalidOptionError } from "../base/errors.js";
-import { propertyOf, surface } from "../base/mishaps.js";
+import { codeOf, propertyOf, surface, withCode } from "../base/mishaps.js";
 import { callable, delay, known, list, record, withMethods } from "../base/option-checks.js";
 import { ignoreRepeats, onceSignal } from "../base/repeated-signals.js";
 import { SharedListeners } from "../base/shared-listeners.js";
@@ -179,7 +179,10 @@ async function prepareStopWithin(
   try {
     await withDeadline(wait, { clock: realClock, what }, () => prepareStop(target, closer, runBefore));
   } catch (error) {
-    if (!hasBeforeSucceeded || closer?.hasOnlyUpgraded !== true) throw error;
+    if (!hasBeforeSucceeded) throw error;
+    if (closer?.hasOnlyUpgraded === true) return;
+    const problem = `a request is still open after ${wait.timeoutMs} ms, and may be cut off; raise beforeTimeoutMs`;
+    surface(withCode(new Error(problem), codeOf(error)), "the server of stopOnSignals has not closed");
   }
 }
 

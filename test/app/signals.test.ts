@@ -43,6 +43,20 @@ async function listening(listener: RequestListener) {
   return { server, port, url: `http://127.0.0.1:${port}` };
 }
 
+it("names the server, and not before, if a request outlasts beforeTimeoutMs", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  await using app = await startApp({ name: "shop", storage: "memory" });
+  const { server, url } = await listening(() => {});
+  stopOnSignals(app, { signals, server, beforeTimeoutMs: 10 });
+  fetch(url).catch(() => {});
+  await once(server, "request");
+  process.emit(SPARE_SIGNAL);
+  await app.ended;
+  const message = expect.stringMatching(/^the server of stopOnSignals has not closed: a request is still open/);
+  expect(warn.mock.calls).toMatchObject([[{ code: "WAIT_TIMED_OUT", message }]]);
+});
+
 it("answers a request in flight, and waits for no kept-alive or unused connection", async () => {
   await using app = await startApp({ name: "shop", storage: "memory" });
   const { server, port } = await listening(() => {});

@@ -52,6 +52,6 @@ export class Program {
     await eventually(() => assert.strictEqual(this.#isClosed, true, `${this.command} has exited`));
     assert.strictEqual(this.child.exitCode ?? this.child.signalCode, expected, this.command);
     assert.notMatch(this.stderr, /^\s+at /m, this.command);
-    assert.notInclude(this.stderr, "the end of before", `${this.command} closes its server in time`);
+    assert.notInclude(this.stderr, "stopOnSignals", `${this.command} closes its server in time`);
   }
 }
