@@ -7,6 +7,7 @@ import { InvalidOptionError } from "../base/errors.js";
 import { propertyOf } from "../base/mishaps.js";
 import { childLogicOf } from "./child-logic.js";
 import { isMachine } from "./describe.js";
+import { catchAsyncSlips } from "./guards/async-slips.js";
 import { missingPrivateName } from "./private-names.js";
 
 /** The range of the `xstate` dependency in package.json. */
@@ -31,6 +32,7 @@ export function assertSupportedMachine(option: string, machine: unknown): assert
       const problem = `but another XState made ${name}, or is installed, and lacks ${missing}; ${REMEDY}`;
       throw new InvalidOptionError(option, machine, RULE, problem);
     }
+    catchAsyncSlips(each, option);
     for (const [source, logic] of childLogicOf(each)) {
       if (isMachine(logic) && !names.has(logic)) names.set(logic, `its child machine ${source}`);
     }

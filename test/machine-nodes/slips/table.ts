@@ -5,19 +5,16 @@
  * end, sends it `poke` at the event `go`, and stops it at `leave`.
  */
 import {
-  and,
   type AnyActorLogic,
   type AnyStateMachine,
   assign,
   createMachine,
   emit,
-  enqueueActions,
   fromCallback,
   fromEventObservable,
   fromObservable,
   fromPromise,
   fromTransition,
-  not,
   type Observer,
   raise,
   sendParent,
@@ -192,16 +189,7 @@ const MACHINES: Slip[] = [
 
 /** XState awaits none of these functions. A durable actor cannot store the promise that some of them leave behind. */
 const UNAWAITED: Slip[] = [
-  { name: "assign", child: () => onPoke(assign(rejecting)) },
   { name: "assign of a field", child: () => onPoke(assign({ user: rejecting })), durable: "failed" },
-  { name: "enqueueActions", child: () => onPoke(enqueueActions(rejecting)) },
-  { name: "guard", child: () => machine({ on: { poke: { guard: rejecting } } }) },
-  { name: "guard inside others", child: () => machine({ on: { poke: { guard: and([not(rejecting as never)]) } } }) },
-  {
-    name: "named guard",
-    child: () => machine({ on: { poke: { guard: "may" } } }).provide({ guards: { may: rejecting as never } }),
-  },
-  { name: "context", child: () => machine({ context: rejecting }) },
   {
     name: "input",
     child: () => machine({ invoke: { src: machine({}), input: rejecting } }),
