@@ -5,8 +5,10 @@
  * The result is one document for all children, or a function that makes one for each. Undefined, from either, leaves the
  * children what they have.
  *
- * A child's own document is compared with a copy of its last one, which is much faster than encoding and hashing it, and
- * also finds a change in place. Only a document that is too large to keep, or is not plain JSON, is encoded each time.
+ * A document is compared with a copy of the last one, which is much faster than encoding and hashing it, and also finds a
+ * change in place. Only a document that is too large to keep, or is not plain JSON, is encoded each time. Even that comparison
+ * would slow each step if a shared document is large. So while that stays the same object, it is compared only at intervals,
+ * until the machine has shown that it changes documents in place.
  */
 import { digestOf } from "../base/digest.js";
 import { copyIfSmall } from "../tree/protocol/payloads/payload-copy.js";
@@ -19,6 +21,10 @@ import { synchronous } from "./synchronous-result.js";
 /** The children share this size for their copies, as `copyIfSmall` estimates it. */
 const COPIES_BYTES_MAX = 128 * 1_024 * 1_024;
 
+/** A shared document of this size is compared at each step. */
+const SMALL_BYTES_MAX = 4_096;
+const COMPARE_INTERVAL_MS = 100;
+
 type DocumentOf = (id: string) => unknown;
 
 interface OwnDocument {
@@ -26,20 +32,32 @@ interface OwnDocument {
   readonly copy: { readonly document: unknown } | undefined;
 }
 
+interface SharedDocument extends OwnDocument {
+  readonly kind: "shared";
+  /** The user's object. */
+  readonly original: unknown;
+  readonly bytes: number;
+  comparedAtMs: number;
+}
+
 /** What was published last. `given` has what each child was given, and null where it was given nothing. */
-type Published =
-  | { readonly kind: "shared"; readonly digest: string }
-  | { readonly kind: "own"; readonly given: Map<string, OwnDocument | null> };
+type Published = SharedDocument | { readonly kind: "own"; readonly given: Map<string, OwnDocument | null> };
 
 export class ProjectedDocument {
   readonly #runtime: NodeRuntime;
   readonly #isStopping: (id: string) => boolean;
+  readonly #schedule: () => void;
   #published: Published | null = null;
-  #lastShared: unknown = undefined;
+  #isComparisonDue = false;
+  #changesInPlace = false;
   #documentOf: DocumentOf = () => undefined;
 
-  /** The user's function is not asked about a child that `isStopping`, because the snapshot no longer describes it. */
-  constructor(runtime: NodeRuntime, isStopping: (id: string) => boolean) {
+  /**
+   * The user's function is not asked about a child that `isStopping`, because the snapshot no longer describes it.
+   * `schedule` asks for another call of `follow`.
+   */
+  constructor(runtime: NodeRuntime, isStopping: (id: string) => boolean, schedule: () => void) {
+    this.#schedule = schedule;
     this.#runtime = runtime;
     this.#isStopping = isStopping;
   }
@@ -47,7 +65,7 @@ export class ProjectedDocument {
   /** @throws UnsupportedPayloadError, PayloadTooLargeError, and what the user's function for a child throws */
   follow(result: unknown): void {
     if (typeof result === "function") this.#followOwn(result as DocumentOf);
-    else if (result !== undefined && result !== this.#lastShared) this.#followShared(result);
+    else if (result !== undefined && !this.#seemsUnchanged(result)) this.#followShared(result);
   }
 
   /** As `follow`, but publishes own documents only if one of these children's has changed, and makes no others. */
@@ -64,16 +82,44 @@ export class ProjectedDocument {
     };
     if (before !== null && !ids.some(isChanged)) return;
     this.#published = { kind: "own", given: before ?? new Map() };
-    this.#lastShared = undefined;
     this.#runtime.work.documents.publishEncoded((id) => this.#give(id));
   }
 
+  #seemsUnchanged(document: unknown): boolean {
+    const { core } = this.#runtime;
+    const shared = this.#published;
+    if (shared?.kind !== "shared" || shared.original !== document) return false;
+    const mayWait = shared.bytes > SMALL_BYTES_MAX && !this.#changesInPlace;
+    const leftMs = mayWait ? shared.comparedAtMs + COMPARE_INTERVAL_MS - core.now() : 0;
+    if (leftMs > 0) {
+      this.#compareIn(leftMs);
+      return true;
+    }
+    const isEqual = shared.copy !== undefined && isCopyOf(shared.copy.document, document);
+    if (isEqual) shared.comparedAtMs = core.now();
+    return isEqual;
+  }
+
+  #compareIn(delayMs: number): void {
+    if (this.#isComparisonDue) return;
+    this.#isComparisonDue = true;
+    this.#runtime.core.wait(() => {
+      this.#isComparisonDue = false;
+      this.#schedule();
+    }, Math.ceil(delayMs));
+  }
+
   #followShared(document: unknown): void {
-    const digest = digestOf(this.#encode(document));
+    const encoded = this.#encode(document);
+    const digest = digestOf(encoded);
     const isKnown = this.#published?.kind === "shared" && this.#published.digest === digest;
     if (!isKnown) this.#runtime.work.documents.publish(document);
-    this.#published = { kind: "shared", digest };
-    this.#lastShared = document;
+    const isKept = this.#published?.kind === "shared" && this.#published.original === document;
+    this.#changesInPlace ||= isKept && !isKnown;
+    // A function that makes a new object at each step needs no copy.
+    const copy = isKept ? copyIfSmall({ document }, COPIES_BYTES_MAX) : undefined;
+    const comparedAtMs = this.#runtime.core.now();
+    this.#published = { kind: "shared", digest, copy, original: document, bytes: encoded.length, comparedAtMs };
   }
 
   /** A child that connects later asks the latest function by itself, so a new child alone is no change. */
@@ -93,7 +139,6 @@ export class ProjectedDocument {
       given.set(id, latest);
     }
     this.#published = { kind: "own", given };
-    this.#lastShared = undefined;
     if (isChanged) this.#runtime.work.documents.publishEncoded((id) => this.#give(id));
     if (errors.length > 0) throw errors[0];
   }

@@ -49,7 +49,8 @@ export class Projections {
     this.#runtime = runtime;
     this.#options = options;
     const isStopping = (id: string): boolean => this.isStopping(id);
-    if (options.document !== undefined) this.#document = new ProjectedDocument(runtime, isStopping);
+    if (options.document !== undefined)
+      this.#document = new ProjectedDocument(runtime, isStopping, () => this.#schedule());
     if (options.reported !== undefined) core.emitter.on("child.reported", () => this.#childrenChanged());
     core.emitter.on("child.changed", () => this.#childrenChanged());
     if (options.children === undefined) return;

@@ -168,21 +168,6 @@ describe("children", () => {
     expect(lives).toEqual(["start own", "start a"]);
   });
 
-  it("does not read the same array twice", async () => {
-    let reads = 0;
-    const same = [
-      {
-        get id() {
-          return (reads++, "a");
-        },
-      },
-    ];
-    const { send } = await lister({ children: () => same });
-    const before = reads;
-    await send({ type: "step", context: { other: 1 } });
-    expect(reads).toBe(before);
-  });
-
   it("needs a template, also further down", () => {
     const child = { id: "a", machine: puppet(), machineOptions: { children: () => [] } };
     const create = () => createNode({ path: "hq", transport: memoryTransport(), children: [child] });

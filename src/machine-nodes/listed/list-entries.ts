@@ -26,9 +26,8 @@ export class ListReader {
   #followed: ListResult | null = null;
   /** For the latest result that has not been followed. */
   #finder: EntryFinder | null = null;
-  /** The latest result of any step, and its entries at that time. */
-  #seen: ListResult = "none";
-  #seenEntries: readonly unknown[] = [];
+  /** The latest list of any step. */
+  #seen: readonly unknown[] = [];
 
   find(id: string, result: ListResult): ListedChild | undefined {
     if (result === this.#followed || typeof result === "string") return this.entries.get(id);
@@ -42,7 +41,7 @@ export class ListReader {
    */
   changedIn(after: ListResult, doArgsMatter: (id: string) => boolean): readonly string[] {
     if (typeof after === "string" || after === this.#seen) return [];
-    const before = this.#seenEntries;
+    const before = this.#seen;
     const isSameAt = (at: number): boolean => {
       const one = before.at(at) as UncheckedEntry;
       const other = after.at(at) as UncheckedEntry;
@@ -54,7 +53,7 @@ export class ListReader {
     while (head < sharedMax && isSameAt(head)) head++;
     let tail = 0;
     while (head + tail < sharedMax && isSameAt(-1 - tail)) tail++;
-    this.#see(after);
+    this.#seen = after;
     return before.slice(head, before.length - tail).map((entry) => (entry as UncheckedEntry)?.id ?? "");
   }
 
@@ -62,7 +61,7 @@ export class ListReader {
   read(result: ListResult): boolean {
     this.#finder = null;
     const isList = typeof result !== "string";
-    if (isList && result !== this.#seen) this.#see(result);
+    if (isList) this.#seen = result;
     if (isList && result !== this.#followed && this.#repeatsFollowed(result)) this.#followed = result;
     const isNew = result !== this.#followed;
     if (isNew && isList) ({ entries: this.entries, errors: this.errors } = readEntries(result));
@@ -79,11 +78,6 @@ export class ListReader {
   /** The children have changed, so the next result is read even if it is the same. */
   invalidate(): void {
     this.#followed = null;
-  }
-
-  #see(result: readonly unknown[]): void {
-    this.#seen = result;
-    this.#seenEntries = result.slice();
   }
 
   /** A function that maps its context makes a new array at each step, mostly with the same content. */

@@ -15,12 +15,14 @@ import type { NodeRuntime } from "../../tree/node/runtime.js";
 import type { ListedChild, ProjectionOptions } from "../../node-api/machine-options.js";
 import { synchronous } from "../synchronous-result.js";
 import type { Addressees } from "./addressees.js";
+import { ListCopy } from "./list-copy.js";
 import { EntryFinder, type ListResult, readEntries } from "./list-entries.js";
 
 export class ListResults {
   readonly #runtime: NodeRuntime;
   readonly #options: ProjectionOptions;
   readonly #records: Addressees;
+  readonly #copy = new ListCopy();
   /** The latest snapshot before a final state. */
   #active: AnyMachineSnapshot | null = null;
   #final: ListResult | null = null;
@@ -58,8 +60,9 @@ export class ListResults {
 
   #run(snapshot: AnyMachineSnapshot): unknown {
     const result: unknown = synchronous(this.#options.children?.(snapshot));
-    if (Array.isArray(result) && isSparse(result)) throw invalidData("its result", result, "a list without holes");
-    return result;
+    if (!Array.isArray(result)) return result;
+    if (isSparse(result)) throw invalidData("its result", result, "a list without holes");
+    return this.#copy.of(result);
   }
 
   /** LRS3 */
