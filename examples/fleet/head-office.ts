@@ -34,9 +34,8 @@ export class HeadOffice {
       acceptJoining: false,
       // A site is granted only what its till's link needs. Without this, one faulty site could end head office.
       confine: () => ({ creates: ["sale"], works: ["refund", "step:countOrders"] }),
-      // Offline sites neither delay the start nor fail the node.
+      // Offline sites do not delay the start.
       initTimeoutMs: 1,
-      thresholds: { failed: { count: Number.MAX_SAFE_INTEGER } },
     });
     this.books = new Books(this.node);
     this.#publish();

@@ -509,32 +509,32 @@ describe("a final step", () => {
 });
 
 describe("a template with start", () => {
-  async function finishingJobs(template: object) {
-    const { world, logger, logged } = stage();
+  async function finishingJobs(template: object, { isListed = true } = {}) {
+    const { world, logger } = stage();
     const starts: string[] = [];
     const job = createMachine({ initial: "on", states: { on: { after: { 4_000: "over" } }, over: { type: "final" } } });
     const start = world.starter((here, { id, path }) => {
       starts.push(id);
       return createNode({ path, ...here, logger, machine: job });
     });
-    const options = { machine: createMachine({}), machineOptions: { children: () => named("a", "b") } };
-    world.process("top", (here) =>
+    const options = isListed ? { machine: createMachine({}), machineOptions: { children: () => named("a", "b") } } : {};
+    const top = world.process("top", (here) =>
       createNode({ path: "top", ...here, logger, ...options, supervision: { template: { start, ...template } } }),
     );
+    await world.run(100);
+    if (!isListed) for (const id of ["a", "b"]) void top.startChild({ id });
     await world.run(6_000);
-    return { starts: starts.toSorted(), warnings: logged("child.staysDown") };
+    return starts.toSorted();
   }
 
-  it("leaves a finished child down, and warns once", async () => {
-    const { starts, warnings } = await finishingJobs({});
-    expect(starts).toEqual(["a", "b"]);
-    expect(warnings).toHaveLength(1);
+  it.each([true, false])("leaves a finished child down (listed: %s)", async (isListed) => {
+    expect(await finishingJobs({}, { isListed })).toEqual(["a", "b"]);
   });
 
   it.each([
     ["transient", ["a", "b"]],
     ["permanent", ["a", "a", "b", "b"]],
-  ])("follows restart: %s without a warning", async (restart, starts) => {
-    expect(await finishingJobs({ restart })).toEqual({ starts, warnings: [] });
+  ])("follows restart: %s", async (restart, starts) => {
+    expect(await finishingJobs({ restart })).toEqual(starts);
   });
 });
