@@ -27,6 +27,7 @@ async function shop(checking: object = LIMITS["its state"], options: ActorKindOp
   const check = fromPromise(({ self }) => {
     const { id } = attemptOf(self);
     checks.push(id);
+    if (id === "flaky" && checks.indexOf(id) === checks.length - 1) return Promise.reject(new Error("try again"));
     return sleep(world.clock, id === "hung" ? 3_600_000 : 2_000);
   });
   const states = {
@@ -76,6 +77,15 @@ describe("a check that begins while its host waits for a long promise", () => {
     await send("o", "check");
     await cluster.settle(stopped);
     expect(await stateAfter(4_000)).toBe("accepted");
+  });
+
+  it("keeps its time for a retry", async () => {
+    const { old, send, stateAfter, replace } = await shop({ invoke, after: { 6_000: "#order.rejected" } });
+    await send("big", "export");
+    const stopped = old.stop();
+    await send("flaky", "check");
+    await replace(stopped, 0);
+    expect(await stateAfter(20_000, "flaky")).toBe("accepted");
   });
 
   it("times out once it has had its time", async () => {

@@ -63,7 +63,9 @@ export function afterFailure(
     message: shortened(error.message, RETRY_MESSAGE_LENGTH_MAX),
   };
   const retry = { serial, failures, retryAtMs: atMs + Math.max(1, delayMs ?? 0), error: brief, isStarted: false };
-  const retries = withRetry(record, retry);
+  // The time that a deploy has taken from the first attempt is missing for the later ones too.
+  const hold = retryOf(record, serial)?.hold;
+  const retries = withRetry(record, { ...retry, ...(hold && { hold }) });
   if (delayMs !== null) return { ...record, retries };
   const reason = shortened(
     `${describe(failing)} failed ${failures === 1 ? "once" : `${failures} times`}: ${error.message}`,
