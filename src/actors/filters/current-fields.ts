@@ -1,16 +1,20 @@
 /** Computes the states, tags and index fields that this release gives a stored actor. It writes nothing. */
 import { activate, indexFieldsOf, steppedBy, type Surroundings, tooNewReason } from "../shard/residents/activation.js";
 import { type ActorRecord, fromRow } from "../shard/steps/record.js";
-import { contentOf } from "../shard/views.js";
 import type { ActorKind } from "../kind/actor-kind.js";
+import { initialFieldsOf } from "../renames/initial-fields.js";
 import type { StoredActor } from "../state/state.js";
 import { activeNodes, activePaths, misfitOf } from "../statechart/fit.js";
 import { withNewFields } from "../statechart/new-fields.js";
-import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../statechart/snapshot-codec.js";
+import { AS_PLAIN_DATA, decodeSnapshot, type Reviver, toLiveError, unmark } from "../statechart/snapshot-codec.js";
 import type { StoredSnapshot } from "../statechart/stored-snapshot.js";
+import { tracedValue } from "../statechart/traced-value.js";
 import { keyOf } from "./definitions.js";
 
 export type FilterFields = Pick<StoredActor, "states" | "tags" | "index">;
+
+/** `index` gets errors as a running actor has them. */
+const FOR_INDEX: Reviver = { ...AS_PLAIN_DATA, error: toLiveError };
 
 /** What this release cannot compute is left out, and keeps its stored value. */
 export function computedFieldsOf(around: Surroundings, record: ActorRecord): Partial<FilterFields> {
@@ -57,17 +61,28 @@ function fieldsOfRestored(around: Surroundings, record: ActorRecord): FilterFiel
 /** For an actor that cannot be restored, such as a finished one. */
 function fieldsOfSnapshot(kind: ActorKind, record: ActorRecord): Partial<FilterFields> {
   const { machine } = kind;
-  const stored = { ...contentOf(record.snapshot), status: "active" } as StoredSnapshot;
+  const stored = storedCopy(record);
+  if (stored === null) return {};
   const migrated = record.version === kind.version ? null : migratedCopy(kind, record);
   // `migrate` is written for unfinished actors, so it only gets to rename a state that is gone.
   const value = [stored.value, migrated?.value].find(
     (each) => misfitOf(machine, { status: "done", value: each, context: {} } as never) === null,
   );
   const { context } = withNewFields(machine, { ...(migrated ?? stored), children: {} }, {}, () => undefined);
-  const index = indexOf(kind, record, { value: value ?? stored.value, context });
+  const index = indexOf(kind, record, { value: value ?? stored.value, context }, (migrated ?? stored).context);
   if (value === undefined) return index;
   const tags = new Set(activeNodes(machine.root, value).flatMap((node) => node.tags));
   return { states: activePaths(machine, value), tags: [...tags].toSorted(), ...index };
+}
+
+/** Returns null if the snapshot is damaged. */
+function storedCopy({ snapshot }: ActorRecord): StoredSnapshot | null {
+  try {
+    const { root } = decodeSnapshot(snapshot);
+    return { ...root, status: "active", context: unmark(root.context, FOR_INDEX) } as StoredSnapshot;
+  } catch {
+    return null;
+  }
 }
 
 /** Returns null if there is no `migrate`, or if it fails for this snapshot. */
@@ -77,23 +92,56 @@ function migratedCopy({ settings }: ActorKind, { snapshot, version }: ActorRecor
     const migrated = settings.migrate?.({ ...root, status: "active" } as StoredSnapshot, version);
     Promise.resolve(migrated).catch(() => {});
     if (migrated?.status !== "active") return null;
-    return { ...migrated, context: unmark(migrated.context, AS_PLAIN_DATA) } as StoredSnapshot;
+    return { ...migrated, context: unmark(migrated.context, FOR_INDEX) } as StoredSnapshot;
   } catch {
     return null;
   }
 }
 
+interface View {
+  readonly value: unknown;
+  readonly context: unknown;
+}
+
+/** `ownContext` is the context without the fields that the machine has gained. */
 function indexOf(
-  { settings, version }: ActorKind,
+  kind: ActorKind,
   record: ActorRecord,
-  view: { readonly value: unknown; readonly context: unknown },
+  view: View,
+  ownContext: unknown,
 ): Partial<Pick<FilterFields, "index">> {
   try {
-    const fields = Object.entries(settings.index?.(view as never) ?? {});
-    if (record.version === version) return { index: indexFieldsOf(Object.fromEntries(fields)) };
-    // The context of an older version may keep a value elsewhere, so a field that comes out empty stays as it is stored.
-    const kept = fields.map(([name, value]) => [name, value === undefined ? record.index[name] : value] as const);
+    const fields = Object.entries(kind.settings.index?.(view as never) ?? {});
+    if (record.version === kind.version) return { index: indexFieldsOf(Object.fromEntries(fields)) };
+    // The context of an older version may keep a value elsewhere. A field that comes out empty, or that depends on what
+    // may have been renamed, then stays as it is stored.
+    const probed = indexWithRenamesUnknown(kind, view, ownContext);
+    const kept = fields.map(([name, value]) => {
+      const isUnsure = value === undefined || (probed !== null && probed[name] !== value);
+      return [name, isUnsure && Object.hasOwn(record.index, name) ? record.index[name] : value] as const;
+    });
     return { index: indexFieldsOf(Object.fromEntries(kept)) };
+  } catch {
+    return {};
+  }
+}
+
+/**
+ * Calls `index` with placeholders for the initial fields that the context lacks. Returns null unless the context also has
+ * another field, which may be the old name of one of those.
+ */
+function indexWithRenamesUnknown(
+  { machine, settings }: ActorKind,
+  { value }: View,
+  ownContext: unknown,
+): Readonly<Record<string, unknown>> | null {
+  const { names } = initialFieldsOf(machine);
+  const held = Object.keys(ownContext ?? {});
+  const lacking = names.filter((name) => !held.includes(name));
+  if (lacking.length === 0 || held.every((name) => names.includes(name))) return null;
+  const context = { ...(ownContext as object), ...Object.fromEntries(lacking.map((name) => [name, tracedValue()])) };
+  try {
+    return settings.index?.({ value, context } as never) ?? {};
   } catch {
     return {};
   }

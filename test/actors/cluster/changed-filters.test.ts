@@ -1,6 +1,6 @@
 /** Filters find every stored actor after a deploy has changed states, tags or `index`, and also during it. */
 import { describe, expect, it, vi } from "vitest";
-import { createMachine } from "xstate";
+import { assign, createMachine } from "xstate";
 import { type ActorKind, type ActorKindOptions, actorKind, actors, logActors } from "../../../src/actors.js";
 import { definitionsOf } from "../../../src/actors/filters/definitions.js";
 import type { ActorFilter, ActorState, ShardStore } from "../../../src/actors/state/state.js";
@@ -149,6 +149,35 @@ it("restores the old fields after a rollback", async () => {
   const orders = await deploy(order({ index: byCustomer }));
   expect(await storedAfter(5_000, ADA)).toBe(6);
   expect(await cluster.settle(orders.send("o-1", { type: "close" }))).toMatchObject({ status: "done" });
+});
+
+it("a finished actor keeps its index field once the migrate that renamed its source is deleted", async () => {
+  const release = (version: string, field: string, options: ActorKindOptions = {}): ActorKind => {
+    const entry = assign({ [field]: ({ event }: { event: { input: Context } }) => event.input.customer } as never);
+    const states = { open: { on: { close: "closed" } }, closed: { type: "final" } };
+    const machine = createMachine({ version, context: { [field]: null }, entry, initial: "open", states } as never);
+    const index = ({ context }: { context: Record<string, string> }) => ({ customer: context[field], version });
+    return actorKind("order", machine, { ...options, index } as never);
+  };
+  const migrate: ActorKindOptions["migrate"] = (snapshot) => ({
+    ...snapshot,
+    context: { buyer: (snapshot.context as unknown as Context).customer },
+  });
+  const { cluster, deploy, storedAfter } = await shop(12, release("1", "customer"));
+  await cluster.settle((await deploy(release("2", "buyer", { migrate }))).migrateAll());
+  await deploy(release("3", "buyer"));
+  expect([await storedAfter(5_000, ADA), await storedAfter(0, { index: { version: "3" } })]).toEqual([6, 12]);
+});
+
+it("a finished actor keeps an index field that comes from an error in its context", async () => {
+  const context = () => ({ error: Object.assign(new Error("declined"), { status: 402 }) });
+  const states = { open: { on: { close: "closed" } }, closed: { type: "final" } } as const;
+  const kind = actorKind("order", createMachine({ context, initial: "open", states }), {
+    index: ({ context: { error } }) => ({ status: error.status, hasFailed: error instanceof Error }),
+  });
+  const { deploy, storedAfter } = await shop(12, kind);
+  await deploy(kind);
+  expect(await storedAfter(5_000, { index: { status: 402, hasFailed: true } })).toBe(12);
 });
 
 it("refreshes what a release without marks has written in between", async () => {
