@@ -142,6 +142,29 @@ describe.for([
   });
 });
 
+it("deleteMany skips an actor that leaves the state and returns during the call", async () => {
+  const states = { open: { on: { work: "busy" } }, busy: { after: { 300: "open" } } } as const;
+  const kind = actorKind("order", createMachine({ initial: "open", states }));
+  const cluster = new Cluster({});
+  const orders = actors(await cluster.host("a", [kind])).of(kind);
+  await cluster.settle(Promise.all(range(10).map((n) => orders.create(`o-${n}`))));
+  const deleted = orders.deleteMany({ state: "open" }, { perSecondMax: 10 });
+  await cluster.world.run(50);
+  await cluster.settle(orders.send("o-2", { type: "work" }));
+  expect(await cluster.settle(deleted)).toEqual({ count: 9, skipped: 1, failed: 0, failures: [] });
+});
+
+it("deleteMany also reports a busy actor that an older host has kept", async () => {
+  const { cluster, start } = await shop(40, order());
+  const orders = await start(order({ index: byCustomer }));
+  await cluster.world.run(20_000);
+  const deleted = orders.deleteMany(ADA, { perSecondMax: 10 });
+  await cluster.world.run(50);
+  await cluster.settle(Promise.allSettled(range(40).map((n) => orders.send(`o-${n}`, { type: "close" }))));
+  const { count, skipped, failed } = await cluster.settle(deleted);
+  expect([count + failed, skipped]).toEqual([20, 0]);
+});
+
 it("restores the old fields after a rollback", async () => {
   const { cluster, deploy, storedAfter } = await shop(12, order({ index: byCustomer }));
   await deploy(order({ version: "2", ...byField("cents") }));

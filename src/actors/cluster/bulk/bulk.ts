@@ -28,6 +28,8 @@ export interface BulkPort {
   write(operation: FilteredOperation, id: string, request: FilteredRequest, wait: ActorCallOptions): Promise<unknown>;
 }
 
+type Listed = Awaited<ReturnType<typeof listActors>>[number];
+
 const PAGE_SIZE = 1_000;
 const LOOKUP_PAUSE_MS = 100;
 
@@ -128,21 +130,46 @@ async function changeMatching(
 ): Promise<ActorBulkResult> {
   const { router } = port;
   const { wait } = settings;
-  const skipped = new Set<string>();
+  /** Of the listed actors whose owners have not been asked yet. */
+  const stamps = new Map<string, string>();
+  const skipped = new Map<string, string | undefined>();
   const change = async (id: string): Promise<boolean> => {
+    const stamp = stamps.get(id);
+    stamps.delete(id);
     const isChanged = (await port.write(operation, id, request, wait)) !== false;
-    if (!isChanged) skipped.add(id);
+    if (!isChanged) skipped.set(id, stamp);
     return isChanged;
   };
-  const ids = idsOf(router, [request.filter], wait);
+  const ids = idsOf(router, [request.filter], wait, (actor) => stamps.set(actor.id, stampOf(actor)));
   const total = async (): Promise<number> => (await countOf(router, request.filter, wait)).total;
-  let result = await new BulkRun(router, settings, { ids, total, change }).run();
+  const result = await new BulkRun(router, settings, { ids, total, change }).run();
   if (skipped.size === 0 || keysOf(request.filter).length === 0) return result;
-  for await (const id of idsOf(router, [request.filter], wait)) if (skipped.has(id)) result = withMissed(result, id);
-  return result;
+  return (await missedAmong(skipped, actorsOf(router, request.filter, wait))).reduce(withMissed, result);
 }
 
-/** An actor that its owner has skipped and that still matches is no success: the owner may run another release. */
+/**
+ * Returns the skipped actors that still match, if their owners may run another release. An actor that has taken a step
+ * may just have left the filter and returned. But one that has taken none shows that its owner filters otherwise.
+ */
+async function missedAmong(
+  skipped: ReadonlyMap<string, string | undefined>,
+  matching: AsyncIterable<Listed>,
+): Promise<readonly string[]> {
+  const missed: string[] = [];
+  let isFilteredOtherwise = false;
+  for await (const actor of matching) {
+    if (!skipped.has(actor.id)) continue;
+    missed.push(actor.id);
+    if (skipped.get(actor.id) === stampOf(actor)) isFilteredOtherwise = true;
+  }
+  return isFilteredOtherwise ? missed : [];
+}
+
+/** Changes with each step. The time tells an actor from an earlier one with its id. */
+function stampOf({ revision, updatedAtMs }: Listed): string {
+  return `${revision} ${updatedAtMs}`;
+}
+
 function withMissed({ count, skipped, failed, failures }: ActorBulkResult, id: string): ActorBulkResult {
   const reason =
     "it matches the filter here, but did not on its host, which may run another release; repeat the call after the deploy";
@@ -150,17 +177,29 @@ function withMissed({ count, skipped, failed, failures }: ActorBulkResult, id: s
   return { count, skipped: skipped - 1, failed: failed + 1, failures: listed };
 }
 
-/** Pages by id, so that each actor comes once for each filter, also if it matches again later. */
-async function* idsOf(router: Router, filters: readonly ActorFilter[], wait: ActorCallOptions): AsyncGenerator<string> {
+async function* idsOf(
+  router: Router,
+  filters: readonly ActorFilter[],
+  wait: ActorCallOptions,
+  onListed?: (actor: Listed) => void,
+): AsyncGenerator<string> {
   for (const filter of filters) {
-    let after: string | undefined;
-    do {
-      const query = { ...filter, limit: PAGE_SIZE, ...(after !== undefined && { after }) };
-      const page = await withinWait(router, wait, (signal, untilMs) => listActors({ router, signal, untilMs }, query));
-      yield* page.map(({ id }) => id);
-      after = page[PAGE_SIZE - 1]?.id;
-    } while (after !== undefined);
+    for await (const actor of actorsOf(router, filter, wait)) {
+      onListed?.(actor);
+      yield actor.id;
+    }
   }
+}
+
+/** Pages by id, so that each actor comes once, also if it matches again later. */
+async function* actorsOf(router: Router, filter: ActorFilter, wait: ActorCallOptions): AsyncGenerator<Listed> {
+  let after: string | undefined;
+  do {
+    const query = { ...filter, limit: PAGE_SIZE, ...(after !== undefined && { after }) };
+    const page = await withinWait(router, wait, (signal, untilMs) => listActors({ router, signal, untilMs }, query));
+    yield* page;
+    after = page[PAGE_SIZE - 1]?.id;
+  } while (after !== undefined);
 }
 
 function countOf(router: Router, filter: ActorFilter, wait: ActorCallOptions): ReturnType<typeof countActors> {
