@@ -13,6 +13,9 @@ export interface InitialFields {
   readonly isComplete: boolean;
 }
 
+/** An `assign` of something other than an object literal, or one that a spread or a computed key follows. */
+const UNNAMED_IN_ENQUEUE = /assign\((?!\{)|assign\(.*(?:\.{3}|\]:)/s;
+
 const fieldsByMachine = new WeakMap<AnyStateMachine, InitialFields>();
 
 export function initialFieldsOf(machine: AnyStateMachine): InitialFields {
@@ -43,14 +46,33 @@ function keysOfResult(context: (args: unknown) => unknown): readonly string[] {
 
 /** Whether an `assign` of the machine names the field. Such a field is optional, although no new actor has it. */
 export function isAssigned(machine: AnyStateMachine, field: string): boolean {
-  const actions = withDescendants(machine.root).flatMap((node) => {
-    const transitions = [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
-    return [...node.entry, ...node.exit, ...transitions.flatMap((transition) => transition.actions)];
-  });
-  return [...actions, ...Object.values<unknown>(machine.implementations.actions)].some((action) => {
+  return actionsOf(machine).some((action) => {
     // `collect` is the function of `enqueueActions`.
     const assignment = propertyOf(action, "assignment") ?? propertyOf(action, "collect");
     if (typeof assignment !== "function") return Object.hasOwn(assignment ?? {}, field);
     return tokensOf(String(assignment)).some((token, place, tokens) => token === field && tokens[place - 1] !== ".");
   });
+}
+
+/** Whether an `assign` of the machine may set fields that it does not name, such as those of an event's patch. */
+export function assignsUnnamedFields(machine: AnyStateMachine): boolean {
+  return actionsOf(machine).some((action) => {
+    const assignment = propertyOf(action, "assignment");
+    if (typeof assignment === "function") return !namesAllFields(String(assignment));
+    const collect = propertyOf(action, "collect");
+    return typeof collect === "function" && UNNAMED_IN_ENQUEUE.test(tokensOf(String(collect)).join(""));
+  });
+}
+
+function namesAllFields(source: string): boolean {
+  const entries = returnedLiteralIn(source)?.entries;
+  return entries?.every((entry) => nameOfEntry(entry) !== null || entry.join("") === "...context") ?? false;
+}
+
+function actionsOf(machine: AnyStateMachine): readonly unknown[] {
+  const actions = withDescendants(machine.root).flatMap((node) => {
+    const transitions = [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
+    return [...node.entry, ...node.exit, ...transitions.flatMap((transition) => transition.actions)];
+  });
+  return [...actions, ...Object.values<unknown>(machine.implementations.actions)];
 }

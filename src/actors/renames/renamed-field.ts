@@ -5,6 +5,7 @@
  * The storage records the initial context of the latest release. A rename is a field that the next release has _lost_
  * from that record, together with one that it has _gained_, in an actor that has the first and lacks the second.
  * Release 0.13.0 has left no record. A field then counts as lost if all actors that lack the gained one have it.
+ * That shows nothing if the machine assigns fields that it does not name, so `check` then only warns.
  */
 import type { AnyStateMachine } from "xstate";
 import { isStorableName } from "../../base/actor-names.js";
@@ -20,13 +21,15 @@ import { isActive } from "../statechart/invoke-options.js";
 import { actorsOf, childLogic } from "../statechart/listed-actors.js";
 import { decodeSnapshot } from "../statechart/snapshot-codec.js";
 import type { Stored } from "../statechart/stored-snapshot.js";
-import { initialFieldsOf, isAssigned } from "./initial-fields.js";
+import { assignsUnnamedFields, initialFieldsOf, isAssigned } from "./initial-fields.js";
 
 export interface Rename {
   /** An actor that has the lost fields. */
   readonly row: StoredActor;
   readonly lost: readonly string[];
   readonly gained: readonly string[];
+  /** The lost fields may just as well come from events, and still be in use. */
+  readonly isDoubtful: boolean;
 }
 
 /** The context of one running machine of a stored actor. */
@@ -38,6 +41,8 @@ interface StoredContext {
 
 /** How many actors are examined, if there are that many. */
 const SAMPLE_SIZE = 500;
+
+const IF_RENAMED = "if a field was renamed, raise the machine's version and copy its value in migrate";
 
 export function contextRecordOf(kind: ActorKind): ContextRecord {
   const tops = [kind.machine, ...Object.values(kind.settings.actors ?? {})].filter(isMachine);
@@ -68,31 +73,39 @@ export async function findRename(
   const current = rows.filter(({ version }) => version === kind.version);
   const older = rows.filter(({ version }) => version !== kind.version);
   const isMigrateNew = migrateHash !== 0 && migrateHash !== before?.migrateHash;
-  const rename = renameAmong(kind, isMigrateNew ? current : rows, recorded);
+  const renames = renamesAmong(kind, isMigrateNew ? current : rows, recorded);
   // Older actors may have slept through the release whose `migrate` is gone, so its record says nothing of them.
-  return rename ?? (isMigrateGone ? renameAmong(kind, older, null) : null);
+  const overslept = isMigrateGone ? renamesAmong(kind, older, null) : [];
+  const all = [...renames, ...overslept.map((rename) => ({ ...rename, isDoubtful: false }))];
+  return all.find(({ isDoubtful }) => !isDoubtful) ?? all[0] ?? null;
 }
 
-function renameAmong(kind: ActorKind, rows: readonly StoredActor[], recorded: readonly string[] | null): Rename | null {
+function renamesAmong(
+  kind: ActorKind,
+  rows: readonly StoredActor[],
+  recorded: readonly string[] | null,
+): readonly Rename[] {
   const contexts = rows.flatMap((row) => contextsIn(kind, row));
-  for (const machine of new Set(contexts.map((context) => context.machine))) {
+  return [...new Set(contexts.map((context) => context.machine))].flatMap((machine) => {
     const own = contexts.filter((context) => context.machine === machine);
-    const rename = renameIn(kind, machine, own, recorded);
-    if (rename !== null) return rename;
-  }
-  return null;
+    return renameIn(kind, machine, own, recorded) ?? [];
+  });
 }
 
 export function renameError(kind: ActorKind, { row, lost, gained }: Rename): InvalidOptionError {
   const rule = `a function that converts the context of the kind ${kind.name}`;
   const change = `because the initial context has lost ${lost.join(", ")} and gained ${gained.join(", ")}`;
-  const advice = "raise the machine's version, and move the value in migrate, or delete the lost field there";
+  const otherwise = `otherwise keep ${lost.join(", ")} in the initial context for this release`;
   return new InvalidOptionError(
     "migrate",
     kind.settings.migrate,
     rule,
-    `${change}, and stored actors such as ${row.id} would not keep their value; ${advice}`,
+    `${change}, and stored actors such as ${row.id} would not keep their value; ${IF_RENAMED}; ${otherwise}`,
   );
+}
+
+export function renameWarning({ lost, gained }: Rename): string {
+  return `stored actors have ${lost.join(", ")} and lack ${gained.join(", ")}; ${IF_RENAMED}`;
 }
 
 function renameIn(
@@ -115,7 +128,8 @@ function renameIn(
     const found = lacking.find(({ fields }) => lost.some((field) => fields.includes(field)));
     if (found === undefined) continue;
     const gained = added.filter((field) => !found.fields.includes(field));
-    return { row: found.row, lost: lost.map(full), gained: gained.map(full) };
+    const isDoubtful = recorded === null && assignsUnnamedFields(machine);
+    return { row: found.row, lost: lost.map(full), gained: gained.map(full), isDoubtful };
   }
   return null;
 }

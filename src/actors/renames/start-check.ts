@@ -28,6 +28,6 @@ async function checkedRecord(kind: ActorKind, store: KindStore): Promise<Context
   if (store.initialContext.isKindNew) return null;
   const before = await store.initialContext.read();
   const rename = await findRename(kind, store, before);
-  if (rename !== null) throw renameError(kind, rename);
+  if (rename !== null && !rename.isDoubtful) throw renameError(kind, rename);
   return before;
 }

@@ -8,7 +8,7 @@ import { upgradeFindings } from "../statechart/upgrade-findings.js";
 import { computedFieldsOf } from "../filters/current-fields.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
-import { findRename, renameError } from "../renames/renamed-field.js";
+import { findRename, renameError, renameWarning } from "../renames/renamed-field.js";
 import type { KindStore, StoredActor } from "../state/state.js";
 import { type RejectedInput, rejectedInputs } from "./handoffs/stored-inputs.js";
 import { activate, dueAlways, inspecting, steppedBy, type Surroundings, tooNewReason } from "./residents/activation.js";
@@ -50,7 +50,10 @@ export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunO
     }
   }
   const rename = await findRename(kind, store, await store.initialContext.read());
-  if (rename !== null) {
+  if (rename?.isDoubtful === true) {
+    const reason = renameWarning(rename);
+    warnings.set(reason, { id: rename.row.id, count: 1, reason });
+  } else if (rename !== null) {
     const { id, version } = rename.row;
     if (++counts.failed <= maxProblems) problems.push({ id, version, reason: renameError(kind, rename).message });
   }

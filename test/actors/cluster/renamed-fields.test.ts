@@ -48,6 +48,8 @@ const asItIs: ActorKindOptions = { migrate: (snapshot) => snapshot };
 const parentOf = (context: object): ActorKind =>
   account({ invoke: { id: "kid", src: createMachine({ id: "kid", context }) } });
 const noting = (actions: unknown, context: object): ActorKind => account({ context, on: { note: { actions } } });
+const patch = assign(({ event }) => event["patch"] as object);
+const copying = assign(({ context }) => ({ ...context, seen: true }));
 
 describe.for([
   ["a recorded context", true],
@@ -59,10 +61,17 @@ describe.for([
     ["with a migrate that cannot run", account(BALANCE), account({ ...CENTS, version: "1" }, toCents)],
     ["after its migrate was deleted too early", account(BALANCE), account(CENTS, toCents), account(CENTS)],
     [
+      "after its migrate was deleted too early, beside an assign of any field",
+      account(BALANCE),
+      account(CENTS, toCents),
+      account({ ...CENTS, on: { note: { actions: patch } } }),
+    ],
+    [
       "in a function",
       account({ context: ({ input }: Args) => ({ balance: input.n }) }),
       account({ context: ({ input }: Args) => ({ cents: input.n }) }),
     ],
+    ["beside an assign that copies the context", noting(copying, { balance: 0 }), noting(copying, { cents: 0 })],
     ["in a child machine", parentOf({ balance: 0 }), parentOf({ cents: 0 })],
   ])("a rename %s is rejected, and fails the check", async ([, ...releases]) => {
     expect(await problemOf(releases, isRecorded)).toMatch(/has lost (kid\.)?balance and gained (kid\.)?cents/);
@@ -72,6 +81,9 @@ describe.for([
     assign({ note: "x" }),
     assign(() => ({ note: "x" })),
     enqueueActions(({ enqueue }) => enqueue.assign({ note: "x" })),
+    patch,
+    assign(({ context, event }) => ({ ...context, ...(event["patch"] as object) })),
+    enqueueActions(({ enqueue, event }) => enqueue.assign(event["patch"] as object)),
   ];
   it.for<[string, ...ActorKind[]]>([
     ["a new field", account(BALANCE), account({ version: "1", context: { balance: 0, cents: 0 } })],
@@ -98,7 +110,24 @@ it("rejects a rename beside an unchanged migrate that does not convert it", asyn
   expect(await problemOf([account(BALANCE, asItIs), account(CENTS, asItIs)])).toContain("lost balance");
 });
 
-it("starts with a new field beside one that only events name", async () => {
-  const actions = assign(({ event }) => event["patch"] as object);
-  expect(await problemOf([noting(actions, {}), noting(actions, { cents: 0 })])).toBeNull();
+it("advises nothing that deletes a field which may be in use", async () => {
+  const problem = await problemOf([noting(assign({ note: "x" }), {}), account(CENTS)], false);
+  expect(problem).toMatch(/if a field was renamed, .* copy its value .*; otherwise keep note in the initial context/);
+  const kept = account({ ...CENTS, context: { cents: 0, note: undefined } });
+  expect(await problemOf([noting(assign({ note: "x" }), {}), kept], false)).toBeNull();
+});
+
+it("rejects a recorded rename beside an assign of any field", async () => {
+  expect(await problemOf([noting(patch, { balance: 0 }), noting(patch, { cents: 0 })])).toContain("lost balance");
+});
+
+it("warns in the check of what may be a rename or a field that only events name", async () => {
+  await using state = logActors(memoryLog(), { shards: 1 });
+  await using app = await startApp({ name: "bank", storage: "memory", logger: "silent" });
+  const host = await app.actors.host([noting(patch, { balance: 0 })], { state: withoutRecord(state) });
+  await app.actors.of("account").create("ada");
+  await host.stop();
+  const [report] = (await app.actors.check([noting(patch, { cents: 0 })], { state })).kinds;
+  const reason: unknown = expect.stringMatching(/have balance and lack cents; if a field was renamed/);
+  expect(report).toMatchObject({ ok: true, warnings: [{ id: "ada", reason }] });
 });
