@@ -69,7 +69,7 @@ function fieldsOfSnapshot(kind: ActorKind, record: ActorRecord): Partial<FilterF
     (each) => misfitOf(machine, { status: "done", value: each, context: {} } as never) === null,
   );
   const { context } = withNewFields(machine, { ...(migrated ?? stored), children: {} }, {}, () => undefined);
-  const index = indexOf(kind, record, { value: value ?? stored.value, context }, (migrated ?? stored).context);
+  const index = indexOf(kind, record, { value: value ?? stored.value, context }, migrated);
   if (value === undefined) return index;
   const tags = new Set(activeNodes(machine.root, value).flatMap((node) => node.tags));
   return { states: activePaths(machine, value), tags: [...tags].toSorted(), ...index };
@@ -103,21 +103,21 @@ interface View {
   readonly context: unknown;
 }
 
-/** `ownContext` is the context without the fields that the machine has gained. */
+/** `migrated` is null unless `migrate` has converted the snapshot. It lacks the fields that the machine has gained. */
 function indexOf(
   kind: ActorKind,
   record: ActorRecord,
   view: View,
-  ownContext: unknown,
+  migrated: StoredSnapshot | null,
 ): Partial<Pick<FilterFields, "index">> {
   try {
     const fields = Object.entries(kind.settings.index?.(view as never) ?? {});
     if (record.version === kind.version) return { index: indexFieldsOf(Object.fromEntries(fields)) };
-    // The context of an older version may keep a value elsewhere. A field that comes out empty, or that depends on what
-    // may have been renamed, then stays as it is stored.
-    const probed = indexWithRenamesUnknown(kind, view, ownContext);
+    // Without `migrate`, any value of an older version may mean something else, so every stored field stays. With it, a
+    // field stays if it comes out empty, or depends on what may have been renamed.
+    const probed = migrated && indexWithRenamesUnknown(kind, view, migrated.context);
     const kept = fields.map(([name, value]) => {
-      const isUnsure = value === undefined || (probed !== null && probed[name] !== value);
+      const isUnsure = migrated === null || value === undefined || (probed !== null && probed[name] !== value);
       return [name, isUnsure && Object.hasOwn(record.index, name) ? record.index[name] : value] as const;
     });
     return { index: indexFieldsOf(Object.fromEntries(kept)) };

@@ -179,7 +179,10 @@ it("a finished actor keeps its index field once the migrate that renamed its sou
     const entry = assign({ [field]: ({ event }: { event: { input: Context } }) => event.input.customer } as never);
     const states = { open: { on: { close: "closed" } }, closed: { type: "final" } };
     const machine = createMachine({ version, context: { [field]: null }, entry, initial: "open", states } as never);
-    const index = ({ context }: { context: Record<string, string> }) => ({ customer: context[field], version });
+    const index = ({ context }: { context: Record<string, string> }) => ({
+      customer: context[field],
+      [`v${version}`]: true,
+    });
     return actorKind("order", machine, { ...options, index } as never);
   };
   const migrate: ActorKindOptions["migrate"] = (snapshot) => ({
@@ -189,7 +192,23 @@ it("a finished actor keeps its index field once the migrate that renamed its sou
   const { cluster, deploy, storedAfter } = await shop(12, release("1", "customer"));
   await cluster.settle((await deploy(release("2", "buyer", { migrate }))).migrateAll());
   await deploy(release("3", "buyer"));
-  expect([await storedAfter(5_000, ADA), await storedAfter(0, { index: { version: "3" } })]).toEqual([6, 12]);
+  expect([await storedAfter(5_000, ADA), await storedAfter(0, { index: { v3: true } })]).toEqual([6, 12]);
+});
+
+it.for<[string, Release]>([
+  ["is deleted", {}],
+  ["throws for its version", { migrate: (snapshot, from) => (from === "1" ? expect.unreachable() : snapshot) }],
+])("a finished actor keeps its index field once the migrate that changed its unit %s", async ([, last]) => {
+  const inEuros: Release = { index: ({ context }) => ({ cents: context.cents * 100 }) };
+  const inCents: Release = { index: ({ context }) => ({ cents: context.cents }) };
+  const migrate: ActorKindOptions["migrate"] = (snapshot) => ({
+    ...snapshot,
+    context: { ...snapshot.context, cents: Number(snapshot.context["cents"]) * 100 },
+  });
+  const { cluster, deploy, storedAfter } = await shop(12, order(inEuros));
+  await cluster.settle((await deploy(order({ version: "2", ...inCents, migrate }))).migrateAll());
+  await deploy(order({ version: "3", ...inCents, ...last }));
+  expect(await storedAfter(5_000, { index: { cents: 300 } })).toBe(1);
 });
 
 it("a finished actor keeps an index field that comes from an error in its context", async () => {
