@@ -5,9 +5,11 @@
  * A _hold_ is the time for which a deploy has kept one invocation from running. It is stored with the actor, because it
  * usually ends on another host.
  *
- * AHO1. A timer that would stop a held invocation is postponed by the length of the hold. No other timer is.
+ * AHO1. A timer that would stop a held invocation is postponed by the length of the hold.
  * AHO2. That concerns only a timer that was due within `POSTPONEMENT_MAX_MS` of the hold's beginning, and it is never
  *       postponed by more than that. So a distant deadline stays exact, and an outage revives no work.
+ * AHO3. A timer that outlasts a held invocation inherits its hold, and is postponed if it would stop a later invocation.
+ *       No other timer is postponed.
  */
 import { type Hold, type Progress, type Retry, retryOf, withRetry } from "./progress.js";
 
@@ -39,6 +41,29 @@ export function withHoldEnded(progress: Progress, serial: number, nowMs: number)
   return withRetry(progress, { ...retry, hold: { sinceMs: retry.hold.sinceMs, untilMs: nowMs } });
 }
 
+/** Returns the retries in which this timer has inherited the holds of invocations that end now (AHO3). */
+export function withInheritedHolds(
+  progress: Progress,
+  { serial, dueAtMs }: Progress["timers"][number],
+  holds: readonly Hold[],
+  nowMs: number,
+): readonly Retry[] {
+  const near = holds.filter(({ sinceMs }) => dueAtMs - sinceMs <= POSTPONEMENT_MAX_MS); // AHO2
+  if (near.length === 0) return progress.retries;
+  const blank: Retry = { serial, failures: 0, retryAtMs: dueAtMs, error: { message: "it was held" }, isStarted: true };
+  const retry = retryOf(progress, serial) ?? blank;
+  const ended = near.map(({ sinceMs, untilMs = nowMs }): Hold => ({ sinceMs, untilMs }));
+  return withRetry(progress, { ...retry, hold: [...ended, ...(retry.hold ? [retry.hold] : [])].reduce(joinHolds) });
+}
+
+/** Returns one hold that ends with the later of the two, and is as long as both. An overlap counts once. */
+export function joinHolds(one: Hold, other: Hold): Hold {
+  const [first, second] = one.sinceMs <= other.sinceMs ? [one, other] : [other, one];
+  if (first.untilMs === undefined || first.untilMs >= (second.untilMs ?? Infinity)) return first;
+  const gapMs = Math.max(0, second.sinceMs - first.untilMs);
+  return { ...second, sinceMs: first.sinceMs + gapMs };
+}
+
 /** When a timer that would stop the held invocation is tried next. A time that has come means that it fires (AHO1). */
 export function postponedToMs(dueAtMs: number, { sinceMs, untilMs }: Hold, nowMs: number): number {
   const allowedMs = dueAtMs - sinceMs;
@@ -49,7 +74,7 @@ export function postponedToMs(dueAtMs: number, { sinceMs, untilMs }: Hold, nowMs
 
 /** Returns the retries with this timer postponed. That counts as no failure. */
 export function withPostponedTimer(progress: Progress, serial: number, retryAtMs: number): readonly Retry[] {
-  const failures = retryOf(progress, serial)?.failures ?? 0;
+  const { failures = 0, hold } = retryOf(progress, serial) ?? {};
   const error = { message: "a deploy has delayed the invocation that the timer would stop" };
-  return withRetry(progress, { serial, failures, retryAtMs, error, isStarted: false });
+  return withRetry(progress, { serial, failures, retryAtMs, error, isStarted: false, ...(hold && { hold }) });
 }

@@ -8,11 +8,11 @@ export interface Retry {
   readonly failures: number;
   readonly retryAtMs: number;
   readonly error: StoredError;
-  /** An invocation has been started again. */
+  /** An invocation has been started again, or a timer waits only for its deadline. */
   readonly isStarted: boolean;
   /** Of an invocation that a host has started again. Such an entry may have no failures. */
   readonly interruptions?: Interruptions;
-  /** Of an invocation that a deploy has kept from running. Such an entry may have no failures either. */
+  /** Of an invocation that a deploy has kept from running, or a timer that has outlasted one. It may have no failures. */
   readonly hold?: Hold;
 }
 
@@ -66,7 +66,8 @@ export function handoffOf<Handoff extends { readonly serial: number }>(
 export function timerAtMs(progress: Progress): number {
   const first = progress.timers[0];
   if (first === undefined) return Infinity;
-  const atMs = retryOf(progress, first.serial)?.retryAtMs ?? first.dueAtMs;
+  const retry = retryOf(progress, first.serial);
+  const atMs = retry === undefined || retry.isStarted ? first.dueAtMs : retry.retryAtMs;
   return first.storedAtMs === undefined ? atMs : Math.max(atMs, first.dueAtMs);
 }
 

@@ -116,6 +116,39 @@ describe("a check that begins while its host waits for a long promise", () => {
   });
 });
 
+describe("a timeout that spans four checks", () => {
+  const checkThen = (onDone: string): object => ({ invoke: { src: "check", onDone } });
+  const states = { a: checkThen("b"), b: checkThen("c"), c: checkThen("d"), d: { invoke } };
+
+  async function deployed(limitMs: number, gapMs: number): ReturnType<typeof shop> {
+    const made = await shop({ after: { [limitMs]: "#order.rejected" }, initial: "a", states });
+    await made.send("big", "export");
+    const stopped = made.old.stop();
+    await made.send("o", "check");
+    await made.replace(stopped, gapMs);
+    return made;
+  }
+
+  it.for([0, 2_000, 5_000])("gives them their time after a gap of %i ms", async (gapMs) => {
+    const { stateAfter } = await deployed(10_000, gapMs);
+    expect(await stateAfter(20_000)).toBe("accepted");
+  });
+
+  it("fires once they have had their time", async () => {
+    const { stateAfter } = await deployed(7_000, 5_000);
+    expect([await stateAfter(6_500), await stateAfter(1_000)]).toEqual([{ checking: "d" }, "rejected"]);
+  });
+
+  it("gives them the time of two deploys", async () => {
+    const { cluster, kind, stateAfter } = await deployed(10_000, 5_000);
+    await cluster.world.run(3_000);
+    await cluster.settle(cluster.hosts.get("new")!.stop());
+    await cluster.world.run(5_000);
+    await cluster.host("third", [kind]);
+    expect(await stateAfter(20_000)).toBe("accepted");
+  });
+});
+
 it("a check that a stop interrupts does not time out before the next host runs it again", async () => {
   const { old, send, stateAfter, replace } = await shop(undefined, { finishTimeoutMs: 0 });
   await send("o", "check");

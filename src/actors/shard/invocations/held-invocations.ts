@@ -2,13 +2,16 @@
 import {
   hasTimerSoon,
   isHeld,
+  joinHolds,
   postponedToMs,
   withHold,
   withHoldEnded,
+  withInheritedHolds,
   withPostponedTimer,
 } from "../../../../machines/actors/holds.js";
 import { handoffOf, type Hold, isInvoked, retryOf } from "../../../../machines/actors/progress.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
+import type { Stepped } from "../residents/activation.js";
 import type { ActorRecord } from "../steps/record.js";
 
 /** Whether the shard starts no promises now, because it is about to close or its replica has not started yet. */
@@ -34,15 +37,34 @@ export function withStart(context: ShardContext, record: ActorRecord, serial: nu
   return isHeld(record, serial) ? { ...record, retries: withHoldEnded(record, serial, wholeNowMs(context)) } : record;
 }
 
+/** Leaves the holds of the invocations that a step ends to the timers that were pending before it (AHO3). */
+export function withHoldsPassedOn(context: ShardContext, base: ActorRecord, stepped: Stepped): ActorRecord {
+  if (base.retries.length === 0) return base;
+  const holds = endedBy(base, stepped).flatMap((serial) => holdOf(context, base, serial) ?? []);
+  if (holds.length === 0) return base;
+  const nowMs = wholeNowMs(context);
+  let next = base;
+  for (const timer of base.timers) next = { ...next, retries: withInheritedHolds(next, timer, holds, nowMs) };
+  return next;
+}
+
 /** Returns the record with its first timer postponed, or null if that timer may fire. `fired` is the result of its step. */
 export function withTimeoutPostponed(context: ShardContext, head: ActorRecord, fired: ActorRecord): ActorRecord | null {
   const [timer] = head.timers;
   if (timer === undefined || head.retries.length === 0) return null;
   const nowMs = wholeNowMs(context);
-  const stopped = head.invocations.filter(({ serial }) => !fired.invocations.some((each) => each.serial === serial));
-  const holds = stopped.flatMap(({ serial }) => holdOf(context, head, serial) ?? []);
-  const atMs = Math.max(...holds.map((hold) => postponedToMs(timer.dueAtMs, hold, nowMs)));
+  const stopped = endedBy(head, fired);
+  if (stopped.length === 0) return null;
+  const holds = [timer.serial, ...stopped].flatMap((serial) => holdOf(context, head, serial) ?? []);
+  if (holds.length === 0) return null;
+  const atMs = postponedToMs(timer.dueAtMs, holds.reduce(joinHolds), nowMs);
   return atMs > nowMs ? { ...head, retries: withPostponedTimer(head, timer.serial, atMs) } : null;
+}
+
+/** Returns the serials of the invocations that a step ends. */
+function endedBy(before: ActorRecord, after: Stepped): readonly number[] {
+  const serials = before.invocations.map(({ serial }) => serial);
+  return serials.filter((serial) => !after.invocations.some((each) => each.serial === serial));
 }
 
 /** A shard does not see a task or run start. Its hold ends when a replica begins to serve. */

@@ -23,7 +23,7 @@ import type { OutgoingTask } from "../../kind/enqueue-action.js";
 import type { OutgoingMessage } from "../../kind/messenger.js";
 import { activate, dueAlways, newActor, type Stepped, steppedBy } from "../residents/activation.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
-import { withTimeoutPostponed } from "../invocations/held-invocations.js";
+import { withHoldsPassedOn, withTimeoutPostponed } from "../invocations/held-invocations.js";
 import { isUnknownAndIgnored } from "./ignored-events.js";
 import { restoreImport } from "./import.js";
 import { enqueueCommand, ENQUEUES } from "../handoffs/handoff-commands.js";
@@ -478,7 +478,7 @@ export class Stepper {
     cause: Cause,
     settled?: number,
   ): Change {
-    const change = this.#machineChangeOf(base, stepped, result, atMs, cause);
+    const change = this.#machineChangeOf(withHoldsPassedOn(this.#context, base, stepped), stepped, result, atMs, cause);
     if (result.unstarted.length > 0) warnOfUnstarted(this.#context.kind, result.unstarted);
     if (stepped.invocations.length + base.handoffs.length === 0) return change;
     const hasCapacity = (queue: string): boolean => !hasCaller(cause) || this.#port.hasOutboxCapacity(queue);
