@@ -65,6 +65,28 @@ it("the only worker of a type still runs the task that a promise awaits during t
   expect(result).toBe("done");
 });
 
+it.each([0, 1_000])(
+  "a replica runs the steps that its promise awaits if the other one stops %i ms after it",
+  async (afterMs) => {
+    const results: unknown[] = [];
+    const busy = busyWith(async () => {
+      await sleep(world.clock, 2_000);
+      results.push(await first.workflows.result(await first.workflows.start([{ id: "pack" }])));
+    });
+    const options = { workflows: { executors: { pack: () => "packed" } }, canBeRoot: false };
+    await start("web");
+    const first: App = await start("first", { ...options, actors: [busy] });
+    const second = await start("second", options);
+    await world.run(20_000);
+    await settled(first.actors.of(busy).create("one"));
+    const stoppedMs = world.clock.now();
+    await settled(Promise.all([first.stop(), sleep(world.clock, afterMs).then(() => second.stop())]));
+    expect(results).toHaveLength(1);
+    expect(world.clock.now() - stoppedMs).toBeLessThan(3_000);
+    expect(warnings).toEqual([]);
+  },
+);
+
 it.each([0, 40, 80, 120, 300])(
   "a new root does not wait for the live actors of a replica that stops %i ms after the old root",
   async (afterMs) => {
