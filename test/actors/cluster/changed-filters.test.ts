@@ -1,6 +1,6 @@
 /** Filters find every stored actor after a deploy has changed states, tags or `index`, and also during it. */
 import { describe, expect, it, vi } from "vitest";
-import { createMachine } from "xstate";
+import { assign, createMachine } from "xstate";
 import { type ActorKind, type ActorKindOptions, actorKind, actors, logActors } from "../../../src/actors.js";
 import { definitionsOf } from "../../../src/actors/filters/definitions.js";
 import type { ActorFilter, ActorState, ShardStore } from "../../../src/actors/state/state.js";
@@ -142,6 +142,29 @@ describe.for([
   });
 });
 
+it("deleteMany skips an actor that leaves the state and returns during the call", async () => {
+  const states = { open: { on: { work: "busy" } }, busy: { after: { 300: "open" } } } as const;
+  const kind = actorKind("order", createMachine({ initial: "open", states }));
+  const cluster = new Cluster({});
+  const orders = actors(await cluster.host("a", [kind])).of(kind);
+  await cluster.settle(Promise.all(range(10).map((n) => orders.create(`o-${n}`))));
+  const deleted = orders.deleteMany({ state: "open" }, { perSecondMax: 10 });
+  await cluster.world.run(50);
+  await cluster.settle(orders.send("o-2", { type: "work" }));
+  expect(await cluster.settle(deleted)).toEqual({ count: 9, skipped: 1, failed: 0, failures: [] });
+});
+
+it("deleteMany also reports a busy actor that an older host has kept", async () => {
+  const { cluster, start } = await shop(40, order());
+  const orders = await start(order({ index: byCustomer }));
+  await cluster.world.run(20_000);
+  const deleted = orders.deleteMany(ADA, { perSecondMax: 10 });
+  await cluster.world.run(50);
+  await cluster.settle(Promise.allSettled(range(40).map((n) => orders.send(`o-${n}`, { type: "close" }))));
+  const { count, skipped, failed } = await cluster.settle(deleted);
+  expect([count + failed, skipped]).toEqual([20, 0]);
+});
+
 it("restores the old fields after a rollback", async () => {
   const { cluster, deploy, storedAfter } = await shop(12, order({ index: byCustomer }));
   await deploy(order({ version: "2", ...byField("cents") }));
@@ -149,6 +172,54 @@ it("restores the old fields after a rollback", async () => {
   const orders = await deploy(order({ index: byCustomer }));
   expect(await storedAfter(5_000, ADA)).toBe(6);
   expect(await cluster.settle(orders.send("o-1", { type: "close" }))).toMatchObject({ status: "done" });
+});
+
+it("a finished actor keeps its index field once the migrate that renamed its source is deleted", async () => {
+  const release = (version: string, field: string, options: ActorKindOptions = {}): ActorKind => {
+    const entry = assign({ [field]: ({ event }: { event: { input: Context } }) => event.input.customer } as never);
+    const states = { open: { on: { close: "closed" } }, closed: { type: "final" } };
+    const machine = createMachine({ version, context: { [field]: null }, entry, initial: "open", states } as never);
+    const index = ({ context }: { context: Record<string, string> }) => ({
+      customer: context[field],
+      [`v${version}`]: true,
+    });
+    return actorKind("order", machine, { ...options, index } as never);
+  };
+  const migrate: ActorKindOptions["migrate"] = (snapshot) => ({
+    ...snapshot,
+    context: { buyer: (snapshot.context as unknown as Context).customer },
+  });
+  const { cluster, deploy, storedAfter } = await shop(12, release("1", "customer"));
+  await cluster.settle((await deploy(release("2", "buyer", { migrate }))).migrateAll());
+  await deploy(release("3", "buyer"));
+  expect([await storedAfter(5_000, ADA), await storedAfter(0, { index: { v3: true } })]).toEqual([6, 12]);
+});
+
+it.for<[string, Release]>([
+  ["is deleted", {}],
+  ["throws for its version", { migrate: (snapshot, from) => (from === "1" ? expect.unreachable() : snapshot) }],
+])("a finished actor keeps its index field once the migrate that changed its unit %s", async ([, last]) => {
+  const inEuros: Release = { index: ({ context }) => ({ cents: context.cents * 100 }) };
+  const inCents: Release = { index: ({ context }) => ({ cents: context.cents }) };
+  const migrate: ActorKindOptions["migrate"] = (snapshot) => ({
+    ...snapshot,
+    context: { ...snapshot.context, cents: Number(snapshot.context["cents"]) * 100 },
+  });
+  const { cluster, deploy, storedAfter } = await shop(12, order(inEuros));
+  await cluster.settle((await deploy(order({ version: "2", ...inCents, migrate }))).migrateAll());
+  await deploy(order({ version: "3", ...inCents, ...last }));
+  expect(await storedAfter(5_000, { index: { cents: 300 } })).toBe(1);
+});
+
+it("a finished actor keeps an index field that comes from an error in its context", async () => {
+  const context = () => ({ error: Object.assign(new Error("declined"), { status: 402 }) });
+  const states = { open: { on: { close: "closed" } }, closed: { type: "final" } } as const;
+  const kind = actorKind("order", createMachine({ context, initial: "open", states }), {
+    index: ({ context: { error } }) => ({ status: error.status, hasFailed: error instanceof Error }),
+  });
+  const { deploy, storedAfter } = await shop(12, kind);
+  await deploy(kind);
+  expect(await storedAfter(5_000, { index: { status: 402, hasFailed: true } })).toBe(12);
 });
 
 it("refreshes what a release without marks has written in between", async () => {

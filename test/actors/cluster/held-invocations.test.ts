@@ -27,6 +27,7 @@ async function shop(checking: object = LIMITS["its state"], options: ActorKindOp
   const check = fromPromise(({ self }) => {
     const { id } = attemptOf(self);
     checks.push(id);
+    if (id === "flaky" && checks.indexOf(id) === checks.length - 1) return Promise.reject(new Error("try again"));
     return sleep(world.clock, id === "hung" ? 3_600_000 : 2_000);
   });
   const states = {
@@ -78,6 +79,15 @@ describe("a check that begins while its host waits for a long promise", () => {
     expect(await stateAfter(4_000)).toBe("accepted");
   });
 
+  it("keeps its time for a retry", async () => {
+    const { old, send, stateAfter, replace } = await shop({ invoke, after: { 6_000: "#order.rejected" } });
+    await send("big", "export");
+    const stopped = old.stop();
+    await send("flaky", "check");
+    await replace(stopped, 0);
+    expect(await stateAfter(20_000, "flaky")).toBe("accepted");
+  });
+
   it("times out once it has had its time", async () => {
     const { old, send, stateAfter, replace } = await shop();
     await send("big", "export");
@@ -103,6 +113,39 @@ describe("a check that begins while its host waits for a long promise", () => {
     void old.stop();
     await send("o", "check");
     expect(await stateAfter(1_100)).toMatchObject({ checking: { clock: "late" } });
+  });
+});
+
+describe("a timeout that spans four checks", () => {
+  const checkThen = (onDone: string): object => ({ invoke: { src: "check", onDone } });
+  const states = { a: checkThen("b"), b: checkThen("c"), c: checkThen("d"), d: { invoke } };
+
+  async function deployed(limitMs: number, gapMs: number): ReturnType<typeof shop> {
+    const made = await shop({ after: { [limitMs]: "#order.rejected" }, initial: "a", states });
+    await made.send("big", "export");
+    const stopped = made.old.stop();
+    await made.send("o", "check");
+    await made.replace(stopped, gapMs);
+    return made;
+  }
+
+  it.for([0, 2_000, 5_000])("gives them their time after a gap of %i ms", async (gapMs) => {
+    const { stateAfter } = await deployed(10_000, gapMs);
+    expect(await stateAfter(20_000)).toBe("accepted");
+  });
+
+  it("fires once they have had their time", async () => {
+    const { stateAfter } = await deployed(7_000, 5_000);
+    expect([await stateAfter(6_500), await stateAfter(1_000)]).toEqual([{ checking: "d" }, "rejected"]);
+  });
+
+  it("gives them the time of two deploys", async () => {
+    const { cluster, kind, stateAfter } = await deployed(10_000, 5_000);
+    await cluster.world.run(3_000);
+    await cluster.settle(cluster.hosts.get("new")!.stop());
+    await cluster.world.run(5_000);
+    await cluster.host("third", [kind]);
+    expect(await stateAfter(20_000)).toBe("accepted");
   });
 });
 
