@@ -1,7 +1,8 @@
 /**
  * Repeats the crashing step of one machine in a report, and judges the result.
  *
- * RCR1. It fails with the machine's own error only if that has the recorded message.
+ * RCR1. It fails with the machine's own error only if that has the recorded message. A fix may depend on an error's class,
+ *       so it does not if the step has asked a recorded error for more than the report has.
  * RCR2. It passes only if the step has used nothing that the report lacks, and the code that has thrown was not left out.
  * RCR3. It never passes if the crash did not repeat on the report's own copy, unless that needed actions or stand-ins.
  */
@@ -105,8 +106,9 @@ export class JudgedReplay implements Surroundings {
     const { report } = this.#options;
     // Reading an error's stand-in would add a gap.
     const lack = this.#missedProof() ?? this.#replay.gapsText;
+    const lacksClass = [...this.#replay.gaps].some((gap) => gap.endsWith(" (error)"));
     const message = messageOf(thrown);
-    if (!isReportedAs(thrown, report.error.message))
+    if (lacksClass || !isReportedAs(thrown, report.error.message))
       return { type: "fails", error: cannotTell(report, lack ?? `it fails with another error: ${message}`, thrown) };
     if (this.#replay.crashed.thrownBy !== "actor") return { type: "fails", error: thrown };
     const cause = Object.assign(new Error(), report.error);

@@ -263,6 +263,20 @@ describe("a replay cannot tell", () => {
     await replayCrash(till(true), report);
   });
 
+  it("if the fix depends on the class of an actor's error, until the test gives an instance", async () => {
+    class Declined extends Error {}
+    const src = fromPromise(() => Promise.reject(new Declined("no funds")));
+    const isDeclined = ({ event }: { event: Fields }): boolean => event["error"] instanceof Declined;
+    const till = (onError: object[]) =>
+      machineOf({ initial: "idle", states: { idle: { on: { go: "paying" } }, paying: { invoke: { src, onError } } } });
+    const fixed = till([{ guard: isDeclined, target: "idle" }]);
+    const report = await crashOfChild(till([]), GO);
+    await expect(replayCrash(till([]), report)).rejects.toThrow("no onError takes this error");
+    await expect(replayCrash(fixed, report)).rejects.toMatchObject(cannotTell("lacks event.error (error)"));
+    report.event.error = new Declined("no funds");
+    expect((await replayCrash(fixed, report)).value).toBe("idle");
+  });
+
   it.each([
     [{ apiKey: "live_Zq81" }, "context.apiKey (hidden)"],
     [{ url: "postgres://shop:Zq81@db/shop" }, "context.url (hidden)"],
