@@ -204,6 +204,21 @@ describe("work with a transaction", () => {
     expect([actor?.context, await result, run.status]).toEqual([{ count: 2 }, 1, "completed"]);
   });
 
+  it("counts a post again whose first copy has become a dead letter", async () => {
+    await using app = await start({ actors: [counter] });
+    const counters = app.actors.of(counter);
+    const post = async (): Promise<void> => {
+      await counters.post("c", { type: "add" }, { transaction, idempotencyKey: "k" });
+      await app.pass(0);
+    };
+    await post();
+    await counters.create("c");
+    await post();
+    await post();
+    expect((await counters.get("c"))?.context).toEqual({ count: 1 });
+    expect(await counters.deadLetters()).toHaveLength(1);
+  });
+
   it("has the limits that it has on PostgreSQL", async () => {
     await using app = await start({ actors: [counter] });
     const debounce = { key: "k", delayMs: 1 };

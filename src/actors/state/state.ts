@@ -261,6 +261,8 @@ export interface Commit {
   readonly deletions?: readonly string[];
   /** New keys. They need no lookup first: the commit checks them (AST3). */
   readonly keys?: readonly StoredKey[];
+  /** Stored keys to delete, after `keys` has been checked. */
+  readonly freedKeys?: readonly ActorKey[];
   readonly messages?: readonly StoredMessage[];
   /** Applies to the messages that were stored before this commit. */
   readonly trims?: readonly QueueTrim[];

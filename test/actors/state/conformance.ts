@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { NAME_BYTES_MAX } from "../../../src/base/actor-names.js";
 import { compareIds } from "../../../src/actors/state/names.js";
-import type { ActorFilter, ActorState, KindStore, ShardStore } from "../../../src/actors/state/state.js";
+import type { ActorFilter, ActorState, KindStore, ShardStore, StoredKey } from "../../../src/actors/state/state.js";
 import { conformsToHistory } from "./history-conformance.js";
 import { actor, bytes, COMMITTED, deadLetter, FENCED, idsOf, message } from "./samples.js";
 
@@ -171,6 +171,24 @@ export function conformsToActorState(stateOf: StateOf): void {
     expect(await kind.deadLetters({ limit: 9 })).toEqual([]);
     expect(await shard.commit({ keys: [keyOf("b", "k")] })).toEqual(COMMITTED);
     expect((await kind.claim(0)).counters.size).toBe(0);
+  });
+
+  it("frees keys, but only with a commit that it stores", async () => {
+    const { kind, shard } = await stage();
+    const [freed, kept] = ["freed", "kept"].map((key) => ({ id: "a", key, expiresAtMs: 100 })) as [
+      StoredKey,
+      StoredKey,
+    ];
+    await shard.commit({ keys: [freed, kept] });
+    expect(await shard.commit({ keys: [kept], freedKeys: [freed] })).toEqual({
+      status: "duplicate",
+      keys: [{ id: "a", key: "kept" }],
+    });
+    const next = await kind.claim(0);
+    expect((await shard.commit({ freedKeys: [freed] })).status).toBe("fenced");
+    expect((await next.load([], [freed, kept])).keys).toHaveLength(2);
+    expect(await next.commit({ freedKeys: [freed] })).toEqual(COMMITTED);
+    expect((await next.load([], [freed, kept])).keys).toEqual([{ id: "a", key: "kept" }]);
   });
 
   it("keeps queues in order, trims them, and forgets the empty ones", async () => {

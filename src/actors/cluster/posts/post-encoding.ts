@@ -47,7 +47,7 @@ export function encodePost(kind: string, call: PostCall, { key, create, nowMs, m
   const { id, operation } = call;
   const event = call.operation === "post" ? (call.event as AnyEventObject) : { type: "create", input: call.input };
   const message = { format: 1, from: NO_ACTOR, to: { kind, id }, event, sentAtMs: Math.floor(nowMs), meta } as const;
-  const encoded = encode({ ...message, create }, operation);
+  const encoded = encode({ ...message, create, key }, operation);
   const marks = operation === "create" ? 1 : create === undefined ? 0 : 2;
   const data = marks === 0 ? encoded : Buffer.concat([Buffer.alloc(marks, CREATION_MARK), encoded]);
   return { kind, id, key, data, shardOf: (shards) => shardOf(id, shards) };

@@ -1,12 +1,26 @@
 /** Turns a group of steps into one commit, and decides how many steps fit into it. */
 import { shortened } from "../../../base/mishaps.js";
 import type { HistoryChanges } from "../../state/history.js";
-import type { Commit, DeadLetter, QueueTrim, StoredActor, StoredKey, StoredMessage } from "../../state/state.js";
+import type {
+  ActorKey,
+  Commit,
+  DeadLetter,
+  QueueTrim,
+  StoredActor,
+  StoredKey,
+  StoredMessage,
+} from "../../state/state.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { deletionKey } from "./deletion-key.js";
 import { keptMsOf } from "./generated-key.js";
 import { historyChangesOf, historyDeletionsOf } from "../history/history-recorder.js";
-import type { EncodedMessage, Undeliverable } from "../messages/messages.js";
+import {
+  type EncodedMessage,
+  peekMessage,
+  postTimeOf,
+  type Undeliverable,
+  withoutMarks,
+} from "../messages/messages.js";
 import type { Numbered } from "../messages/outbox-queue.js";
 import type { ShardMessageOutbox } from "../messages/outbox.js";
 import { storePosition } from "../messages/overflow.js";
@@ -30,6 +44,7 @@ export class StepCommit implements Commit {
   readonly actors: StoredActor[] = [];
   readonly deletions: string[] = [];
   readonly keys: StoredKey[] = [];
+  readonly freedKeys: ActorKey[] = [];
   readonly counters = new Map<string, number>();
   readonly deadLetters: DeadLetter[] = [];
   readonly messages: StoredMessage[] = [];
@@ -44,7 +59,10 @@ export class StepCommit implements Commit {
     const records = new Map<string, ActorRecord | null>();
     const outgoing: EncodedMessage[] = [];
     for (const { owner, record, key, input, overflow, messages = [], deadLetters = [] } of steps) {
-      for (const letter of deadLetters) this.#addDeadLetter(port, letter, nowMs, Math.ceil(nowMs + deadLettersMs));
+      for (const letter of deadLetters) {
+        this.#addDeadLetter(port, letter, nowMs, Math.ceil(nowMs + deadLettersMs));
+        this.#freeKeyOf(letter, nowMs - keysMs);
+      }
       if (owner === undefined) continue;
       if (record !== undefined) records.set(owner.id, record);
       if (key !== undefined) {
@@ -76,6 +94,13 @@ export class StepCommit implements Commit {
     if (isTrimmed !== true) return;
     const earlier = this.trims.findIndex(({ queue }) => queue === id);
     this.trims[earlier === -1 ? this.trims.length : earlier] = { box: "parked", queue: id, through: position.taken };
+  }
+
+  /** The key of a post from before `expiredMs` may have expired, and be another call's by now. */
+  #freeKeyOf({ id, data }: Undeliverable, expiredMs: number): void {
+    const message = peekMessage(withoutMarks(data));
+    const isHeld = typeof message?.key === "string" && (postTimeOf(message) ?? -Infinity) > expiredMs;
+    if (isHeld) this.freedKeys.push({ id, key: message.key });
   }
 
   #addDeadLetter(port: CommitPort, letter: Undeliverable, atMs: number, expiresAtMs: number): void {

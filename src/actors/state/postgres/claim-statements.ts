@@ -23,8 +23,8 @@ export class ClaimStatements extends Statements {
   }
 
   /** As a subquery, the condition is checked once, even if the statement finds no row. */
-  override rows<Row>(statement: string, values: unknown[], onSend?: () => void): Promise<Row[]> {
-    const guarded = `select json from (${statement}) guarded where (select ${requireGeneration(values.length + 1)})`;
+  override rows<Row>(statement: string, values: unknown[], onSend?: () => void, withClause = ""): Promise<Row[]> {
+    const guarded = `${withClause}select json from (${statement}) guarded where (select ${requireGeneration(values.length + 1)})`;
     return this.#run<Row>(guarded, values, onSend);
   }
 

@@ -4,7 +4,7 @@ import type { ActorKey, Commit, CommitOutcome } from "../state.js";
 import { fromText, toJsonList } from "./encoding.js";
 import { GroupRows, type ShardCommit } from "./group-rows.js";
 import { canWriteHistory, historyArguments, mayLackHistoryTable } from "./history.js";
-import { isCausedByData, LOCKED_ANSWER_BYTES, type Statements } from "./statements.js";
+import { isCausedByData, LOCKED_ANSWER_BYTES, type Statements, type Written } from "./statements.js";
 
 interface Answer {
   /** The shards whose token was right. */
@@ -33,6 +33,7 @@ const GROUP_ACTORS = 128;
 export function shareOf(changes: Commit): number {
   const { actors = [], deletions = [], keys = [], messages = [], trims = [], counters, deadLetters = [] } = changes;
   let bytes = ROW_BYTES * (deletions.length + keys.length + trims.length + (counters?.size ?? 0));
+  bytes += ROW_BYTES * (changes.freedKeys?.length ?? 0);
   for (const { snapshot } of actors) bytes += ROW_BYTES + snapshot.length;
   for (const { data } of messages) bytes += ROW_BYTES + data.length;
   for (const { data } of deadLetters) bytes += ROW_BYTES + data.length;
@@ -58,9 +59,7 @@ export async function writeGroup(
   }
   const name = history === null ? "actors_write" : "actors_write_history";
   const values = [kind, ...rows.toArguments(), ...(history ?? [])];
-  const written = await (mayAnswerMuch(group)
-    ? sql.writeStatement<Answer>(withShortAnswer(functionCall(sql.schema, name, values.length)), values)
-    : sql.write<Answer>(name, values));
+  const written = await write(sql, name, values, group);
   if (written.status === "written") {
     const { row } = written;
     const { repeating } = row;
@@ -72,6 +71,35 @@ export async function writeGroup(
   }
   if (group.length === 1 || !isCausedByData(written)) return group.map(() => written);
   return (await Promise.all(group.map((commit) => writeGroup(sql, kind, [commit])))).flat();
+}
+
+function write(
+  sql: Statements,
+  name: string,
+  values: unknown[],
+  group: readonly ShardCommit[],
+): Promise<Written<Answer>> {
+  const freed = group.flatMap(({ claim, changes: { freedKeys = [] } }) =>
+    freedKeys.map(({ id, key }) => ({ s: claim.shard, i: id, k: key })),
+  );
+  if (freed.length === 0 && !mayAnswerMuch(group)) return sql.write<Answer>(name, values);
+  const call = functionCall(sql.schema, name, values.length);
+  if (freed.length === 0) return sql.writeStatement<Answer>(withShortAnswer(call), values);
+  const freeing = freeingKeys(call, sql.schema, values.length + 1);
+  return sql.writeStatement<Answer>(
+    withShortAnswer("select answer from stored"),
+    [...values, toJsonList(freed)],
+    freeing,
+  );
+}
+
+/** A clause that makes the call, and deletes the keys of those shards whose commit it has stored. The kind is the first parameter. */
+function freeingKeys(call: string, schema: string, parameter: number): string {
+  return `with stored (answer) as materialized (${call}), freed as (
+      delete from ${schema}.actor_keys using stored, json_to_recordset($${parameter}) as f (s integer, i text, k text)
+      where kind = $1 and id = f.i and key = f.k and answer::jsonb -> 'held' @> to_jsonb(f.s)
+        and not coalesce(answer::jsonb -> 'repeated' @> jsonb_build_array(jsonb_build_array(f.s)), false))
+    `;
 }
 
 /** The answer lists each key that is stored already. */

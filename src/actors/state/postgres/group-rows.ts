@@ -14,7 +14,7 @@ export interface ShardCommit {
   readonly changes: Commit;
 }
 
-type Rest = { [Part in Exclude<keyof Commit, "actors" | "keys" | "history">]?: object[] };
+type Rest = { [Part in Exclude<keyof Commit, "actors" | "keys" | "freedKeys" | "history">]?: object[] };
 
 /** A number with its length, or an average text of an actor's row. */
 const CELL_BYTES = 12;

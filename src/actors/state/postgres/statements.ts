@@ -37,8 +37,8 @@ export class Statements {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** @throws StateManagerError */
-  async rows<Row>(statement: string, values: unknown[], onSend?: () => void): Promise<Row[]> {
+  /** `withClause` stays in front of the whole statement, as one that changes rows must. @throws StateManagerError */
+  async rows<Row>(statement: string, values: unknown[], onSend?: () => void, withClause = ""): Promise<Row[]> {
     const timeoutMs = this.#timeoutMs;
     const timedOut = (): Error =>
       new StateManagerError(
@@ -50,7 +50,7 @@ export class Statements {
       if (deadline.isOver) throw timedOut();
       onSend?.();
     };
-    return await deadline.race(this.#database.rows<Row>(statement, values, send, deadline.signal));
+    return await deadline.race(this.#database.rows<Row>(withClause + statement, values, send, deadline.signal));
   }
 
   /** Runs a query over a whole kind. The caller's time, if it is given, takes the place of the limit. @throws StateManagerError */
@@ -71,8 +71,8 @@ export class Statements {
   }
 
   /** As `write`, for a statement that returns one row. */
-  writeStatement<Row>(statement: string, values: unknown[]): Promise<Written<Row>> {
-    return this.#written(async (onSend) => (await this.rows<Row>(statement, values, onSend))[0] as Row);
+  writeStatement<Row>(statement: string, values: unknown[], withClause?: string): Promise<Written<Row>> {
+    return this.#written(async (onSend) => (await this.rows<Row>(statement, values, onSend, withClause))[0] as Row);
   }
 
   async #written<Row>(run: (onSend: () => void) => Promise<Row>): Promise<Written<Row>> {

@@ -29,6 +29,7 @@ export function decideCommit(tables: Tables, commit: Commit): Decided<CommitOutc
   for (const actor of actors) changes.push({ table: ACTORS, key: actor.id, value: toActorEntry(actor) });
   for (const id of deletions) changes.push({ table: ACTORS, key: id });
   for (const key of keys) changes.push({ table: KEYS, key: keyName(key), value: key.expiresAtMs });
+  for (const key of commit.freedKeys ?? []) changes.push({ table: KEYS, key: keyName(key) });
   for (const [key, value] of counters) changes.push({ table: COUNTERS, key, value });
   for (const letter of deadLetters)
     changes.push({ table: DEAD_LETTERS, key: letter.key, value: toDeadLetterEntry(letter) });
