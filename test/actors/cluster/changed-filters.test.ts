@@ -176,7 +176,7 @@ it("restores the old fields after a rollback", async () => {
 
 it("a finished actor keeps its index field once the migrate that renamed its source is deleted", async () => {
   const release = (version: string, field: string, options: ActorKindOptions = {}): ActorKind => {
-    const entry = assign({ [field]: ({ event }: { event: { input: Context } }) => event.input.customer } as never);
+    const entry = assign({ [field]: ({ event }: { event: { input: Context } }) => event.input.customer });
     const states = { open: { on: { close: "closed" } }, closed: { type: "final" } };
     const machine = createMachine({ version, context: { [field]: null }, entry, initial: "open", states } as never);
     const index = ({ context }: { context: Record<string, string> }) => ({

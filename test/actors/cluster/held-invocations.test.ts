@@ -1,7 +1,7 @@
 /** A deploy times out no invocation that it has kept from running. */
 import { describe, expect, it } from "vitest";
 import { type AnyActorLogic, type AnyStateMachine, createMachine, fromPromise, raise } from "xstate";
-import { actorKind, type ActorKindOptions, actors, attemptOf, fromTask } from "../../../src/actors.js";
+import { type ActorHost, actorKind, type ActorKindOptions, actors, attemptOf, fromTask } from "../../../src/actors.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
 import { sleep } from "../../../src/base/async/sleep.js";
 import { operation } from "../../../src/index.js";
@@ -142,7 +142,7 @@ describe("a timeout that spans four checks", () => {
   it("gives them the time of two deploys", async () => {
     const { cluster, kind, stateAfter } = await deployed(10_000, 5_000);
     await cluster.world.run(3_000);
-    await cluster.settle(cluster.hosts.get("new")!.stop());
+    await cluster.settle((cluster.hosts.get("new") as ActorHost).stop());
     await cluster.world.run(5_000);
     await cluster.host("third", [kind]);
     expect(await stateAfter(20_000)).toBe("accepted");

@@ -1,6 +1,6 @@
 /** A release that renames a context field without `migrate` does not start, and every other release does. */
 import { describe, expect, it } from "vitest";
-import { assign, createMachine, enqueueActions } from "xstate";
+import { type AnyEventObject, assign, createMachine, enqueueActions } from "xstate";
 import { type ActorKind, type ActorKindOptions, actorKind, type ActorState, logActors } from "../../../src/actors.js";
 import { startApp } from "../../../src/app.js";
 import { memoryLog } from "../../../src/log/memory-log.js";
@@ -83,7 +83,7 @@ describe.for([
     enqueueActions(({ enqueue }) => enqueue.assign({ note: "x" })),
     patch,
     assign(({ context, event }) => ({ ...context, ...(event["patch"] as object) })),
-    enqueueActions(({ enqueue, event }) => enqueue.assign(event["patch"] as object)),
+    enqueueActions(({ enqueue, event }) => enqueue.assign((event as AnyEventObject)["patch"] as object)),
   ];
   it.for<[string, ...ActorKind[]]>([
     ["a new field", account(BALANCE), account({ version: "1", context: { balance: 0, cents: 0 } })],
