@@ -18,6 +18,7 @@ export const ADVICE = {
   retryChildUndo: RETRY_CHILD_UNDO,
   retryUndo: RETRY_UNDO,
   rerun: RERUN,
+  from: "name each such step in `from`",
   resume: "then call resume",
   updateStep: "with updateStep()",
   force: "; use force",

@@ -17,19 +17,24 @@ const REJECTED_RESULT_CODES: ReadonlySet<string | undefined> = new Set([
 
 const UNKNOWN_OUTCOME_CODES: ReadonlySet<string | undefined> = new Set([
   ...REJECTED_RESULT_CODES,
-  "TIMED_OUT",
   "INTERRUPTED",
-  // The executor's own wait or call through this package got no answer.
-  "WAIT_TIMED_OUT",
-  "DEADLINE_EXCEEDED",
   "EXECUTOR_LOST",
-  "ECONNRESET",
   "EPIPE",
-  "ETIMEDOUT",
   "UND_ERR_SOCKET",
-  "UND_ERR_HEADERS_TIMEOUT",
-  "UND_ERR_BODY_TIMEOUT",
 ]);
+
+/** These match a name or a code without its separators. A refused connection has sent nothing. */
+const LOST_ANSWER =
+  /abort|timed?out|deadlineexceeded|conn(?:reset|ection(?!s|refused))|prematureclose|^errnetwork$|^networkerror$/i;
+/** An order or a subscription that was cancelled is an answer, so only these subjects count. */
+const CANCELLED_REQUEST = /(?:^e?|^err|request|operation|call|stream)cancel(?:l?ed|lation)?(?:error|exception)?$/i;
+
+/** Whether an error's name, class or code says that a request was given up, or that its connection broke. */
+export function namesLostAnswer(name: unknown): boolean {
+  if (typeof name !== "string") return false;
+  const letters = name.replaceAll(/[\W_]/g, "");
+  return LOST_ANSWER.test(letters) || CANCELLED_REQUEST.test(letters);
+}
 
 /** Whether the attempt did its work, and only its result was not accepted. */
 export function isRejectedResult(error: StepError | undefined): boolean {
@@ -38,7 +43,7 @@ export function isRejectedResult(error: StepError | undefined): boolean {
 
 /** Whether an attempt that failed with this error may have had its effect. */
 export function leavesOutcomeUnknown(error: StoredError): boolean {
-  return hasCause(error, ({ code, name }) => UNKNOWN_OUTCOME_CODES.has(code) || name === "TimeoutError");
+  return hasCause(error, ({ code, name }) => UNKNOWN_OUTCOME_CODES.has(code) || [code, name].some(namesLostAnswer));
 }
 
 /** Whether an error also settles the earlier attempts. */

@@ -115,7 +115,8 @@ export interface Workflows extends AsyncDisposable {
   /**
    * Runs some steps again and keeps the rest, also inside a child workflow that failed. Steps that were undone run again
    * with new idempotency keys. It is rejected while an undo is running or has failed, and without `force` for a run
-   * that its durable actor no longer waits for.
+   * that its durable actor no longer waits for. It is also rejected if a step whose undo is uncertain could get a new
+   * key, unless `from` names that step.
    *
    * A signal that has arrived early is dropped if its step is reset.
    *

@@ -34,6 +34,9 @@ To retry a child run, retry its parent: alone, an ended child needs --force, unl
 failed or completed. retry --all skips child runs, and runs that their actor no longer waits for. A forced run is not
 cancelled with its owner. retry-undo keeps the idempotency key of the failed undo step.
 
+If an uncertain step could take effect twice, retry is rejected, and retry --all skips the run. Check the effect, and
+then name the step with --step. Put commas between several steps.
+
 --all exits with 1 if a run could not be changed. It times out only if it makes no progress for --timeout-ms.`;
 const FILTER_OPTIONS = { status: TEXT, name: TEXT, tag: TEXT, "waits-for": TEXT } as const;
 const OPTIONS = { ...VERB_OPTIONS, ...FILTER_OPTIONS, step: TEXT, all: FLAG, force: FLAG, "keep-keys": FLAG } as const;

@@ -75,7 +75,7 @@ const EXPLAIN = {
     const flows = await runs();
     const facts = await flows.explain(id);
     const hold = facts.status === "paused" ? await holdOfRun(flows, id) : [];
-    const { warning = "", withKeptKeys = "" } = facts.status === "failed" ? await retryWarning(flows, id) : {};
+    const { warning = "", withKeptKeys = "", toCheck } = facts.status === "failed" ? await retryWarning(flows, id) : {};
     return {
       facts,
       lines: [
@@ -84,6 +84,9 @@ const EXPLAIN = {
         ...hold,
         ...facts.steps.map((step) => `${step.id}: ${step.explanation}`),
         ...(warning === "" ? [] : [`in a retry, ${warning}`]),
+        ...(toCheck === undefined
+          ? []
+          : [`a retry needs --step ${toCheck.join(",")}: check the effect first, and reverse it if it happened`]),
         ...(withKeptKeys === "" ? [] : [`in a retry with --keep-keys, ${withKeptKeys}`]),
       ],
     };

@@ -1,17 +1,27 @@
 /** The stored form of the error that failed a step's attempt. */
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { exceedsBytes } from "../../../machines/state/value-size.js";
-import type { StepError } from "../../../machines/workflows/retry.js";
+import { leavesOutcomeUnknown } from "../../../machines/workflows/attempt-errors.js";
+import { type StepError, stepError } from "../../../machines/workflows/retry.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { retryHintsOf, toStoredError } from "../../statechart/stored-error.js";
 import { copyJson } from "./json.js";
+import { signOfLostAnswer } from "./lost-answer.js";
 
 /** Above what `toStoredError` produces. */
 const STORED_BYTES_MAX = 16_384;
 
-/** Converts what an executor threw. Keeps its cause, the parts of an `AggregateError`, and `details`. Never throws. */
+/**
+ * Converts what an executor threw. Keeps its cause, the parts of an `AggregateError`, and `details`. Never throws.
+ *
+ * If only its class or status shows that an answer was lost, a further part with the code `INTERRUPTED` records that.
+ */
 export function toStepError(thrown: unknown): StepError {
-  return { name: "Error", ...toStoredError(thrown), ...retryHintsOf(thrown) };
+  const error: StepError = { name: "Error", ...toStoredError(thrown), ...retryHintsOf(thrown) };
+  const sign = leavesOutcomeUnknown(error) ? undefined : signOfLostAnswer(thrown);
+  if (sign === undefined) return error;
+  const lost = stepError("INTERRUPTED", `the answer was lost (${sign}), so the request may have had its effect`);
+  return { ...error, errors: [...(error.errors ?? []), lost] };
 }
 
 /** Returns an `Error` with the fields and the stack of a stored one. */

@@ -5,9 +5,10 @@ import { codeOf, textOf } from "../../../base/mishaps.js";
 import type { Workflows } from "../../../workflows/api.js";
 import { isGivenUpError } from "../../../workflows/held/owners.js";
 import type { RunQuery } from "../../../workflows/state/state-manager.js";
+import { uncertainStepsIn } from "../../../workflows/uncertain-reruns.js";
 import type { BulkCount } from "../bulk-count.js";
 import { type Checked, param, present } from "../params.js";
-import { keyNotices } from "./retry-warning.js";
+import { keyNotices, stepsToCheck } from "./retry-warning.js";
 import { RUN_STATUSES } from "./run-picture.js";
 import { reading, serviceAction, type Source } from "../source.js";
 import { RUN_KEPT_MS, SHOW, unhandledRuns } from "./unhandled-runs.js";
@@ -25,6 +26,8 @@ const BULK = { ...RUN_FILTER, reason: param.optional(param.text) };
 const CANCELLABLE = ["pending", "running", "paused"] as const;
 
 const RUNS_MAX = 10_000;
+/** How many uncertain runs a count tries out. */
+const PREVIEWS_MAX = 50;
 const CONCURRENCY = 8;
 /** The share of the timeout after which no further run is changed, so that the answer arrives in time. */
 const TIME_SHARE = 0.7;
@@ -39,11 +42,13 @@ interface BulkChange {
 export const BULK_RUN_READINGS = {
   /** What `run.retryMany` would change. */
   retryableRuns: reading({ ...RUN_FILTER, ...SHOW }, async (source, filter) =>
-    countRuns(source, await retryQuery(source, filter), isGivenUp),
+    countRetries(source, await listToCount(source, await retryQuery(source, filter))),
   ),
 
   /** What `run.cancelMany` would change. */
-  cancellableRuns: reading(RUN_FILTER, (source, filter) => countRuns(source, cancelQuery(filter), () => false)),
+  cancellableRuns: reading(RUN_FILTER, async (source, filter) =>
+    countOf(await listToCount(source, cancelQuery(filter)), 0),
+  ),
 };
 
 export const BULK_RUN_ACTIONS = {
@@ -105,14 +110,24 @@ function isGivenUp({ isAwaited }: RunSummary): boolean {
   return isAwaited === false;
 }
 
-async function countRuns(source: Source, query: RunQuery, skips: (run: RunSummary) => boolean): Promise<BulkCount> {
-  const listed = await source.memo.get(
+function listToCount(source: Source, query: RunQuery): Promise<readonly RunSummary[]> {
+  return source.memo.get(
     ["runs to change", query],
     async () => (await source.runs()).list({ ...query, limit: RUNS_MAX }),
     ({ length }) => RUN_KEPT_MS * length,
   );
-  const skipped = listed.filter(skips).length;
-  return { total: listed.length - skipped, skipped, ...(listed.length === RUNS_MAX && { bound: "at least" }) };
+}
+
+function countOf({ length }: readonly RunSummary[], skipped: number): BulkCount {
+  return { total: length - skipped, skipped, ...(length === RUNS_MAX && { bound: "at least" }) };
+}
+
+async function countRetries(source: Source, listed: readonly RunSummary[]): Promise<BulkCount> {
+  const flows = await source.runs();
+  const uncertain = listed.filter((run) => run.undo === "uncertain" && !isGivenUp(run));
+  const previews = await Promise.all(uncertain.slice(0, PREVIEWS_MAX).map(({ id }) => stepsToCheck(flows, id)));
+  const skipped = listed.filter(isGivenUp).length + previews.filter((steps) => steps.length > 0).length;
+  return { ...(uncertain.length > PREVIEWS_MAX && { bound: "up to" }), ...countOf(listed, skipped) };
 }
 
 async function checkFilter({ runs }: Source, status: string | undefined, allowed: readonly string[]): Promise<void> {
@@ -158,6 +173,7 @@ async function changeAll({ endpoint: { clock }, runs, within, onProgress }: Sour
   const hasTime = (): boolean => clock.now() < untilMs && !within.signal.aborted;
   const handled: Handled = { tried: new Set(), skipped: new Set() };
   const errors: string[] = [];
+  let uncertain = 0;
   let count = 0;
   let answered = 0;
   const work = async (ids: string[]): Promise<void> => {
@@ -169,6 +185,7 @@ async function changeAll({ endpoint: { clock }, runs, within, onProgress }: Sour
         count += 1;
       } catch (error) {
         if (isGivenUpError(error)) handled.skipped.add(id);
+        else if (uncertainStepsIn(error) !== null) uncertain += 1;
         else if (codeOf(error) !== "WORKFLOW_NOT_FOUND") errors.push(textOf(error));
       }
       answered += 1;
@@ -182,13 +199,16 @@ async function changeAll({ endpoint: { clock }, runs, within, onProgress }: Sour
   };
   let hasMore = await changePage();
   if (isFollowed) while (hasMore && hasTime()) hasMore = await changePage();
-  const skipped = handled.skipped.size;
+  const givenUp = handled.skipped.size;
+  const skipped = givenUp + uncertain;
   const effect = [
     `${counted(count, "run")} ${bulk.verb}`,
-    skipped > 0 ? `${skipped} skipped: the actor no longer waits` : "",
+    givenUp > 0 ? `${givenUp} skipped: the actor no longer waits` : "",
+    uncertain > 0 ? `${uncertain} skipped: an uncertain step could take effect twice, so check and retry each run` : "",
     errors.length > 0 ? `${errors.length} could not be (${errors[0]})` : "",
     hasMore ? "more runs match: repeat the action" : "",
   ];
-  const skips = skipped > 0 && { skipped, reasons: { GIVEN_UP: skipped } };
+  const reasons = { ...(givenUp > 0 && { GIVEN_UP: givenUp }), ...(uncertain > 0 && { UNCERTAIN: uncertain }) };
+  const skips = skipped > 0 && { skipped, reasons };
   return { effect: effect.filter(Boolean).join("; "), count, ...skips, failed: errors.length, hasMore };
 }

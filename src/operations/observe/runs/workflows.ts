@@ -114,9 +114,10 @@ export const RUN_ACTIONS = {
   "run.retry": serviceAction(RETRY, {
     check: (source, target) => statusOf(source, target),
     async run({ runs }, { force = false, keepKeys = false, ...target }, who) {
-      const { reset, kept, ...keys } = await (
-        await runs()
-      ).rerun(target.id, { ...signed(target, "from", who), force, keepKeys });
+      // The name of a mapped step's element may contain a comma.
+      const from = target.step?.split(/,(?![^[]*\])/);
+      const options = { ...signedBy(who, target.reason), ...present({ from }), force, keepKeys };
+      const { reset, kept, ...keys } = await (await runs()).rerun(target.id, options);
       const effect = `${nameOf(target)} runs again (steps reset: ${reset.length}, kept: ${kept.length})`;
       return { effect: [effect, ...keyNotices(keys)].join("; ") };
     },
@@ -185,7 +186,7 @@ async function statusOf({ runs }: Source, { id }: { readonly id: string }): Prom
   return run?.status;
 }
 
-function signed({ step, reason }: Target, stepAs: "step" | "from" | "branch", by: string) {
+function signed({ step, reason }: Target, stepAs: "step" | "branch", by: string) {
   return { by, ...(step !== undefined && { [stepAs]: step }), ...(reason !== undefined && { reason }) };
 }
 

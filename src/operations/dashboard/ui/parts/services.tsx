@@ -183,6 +183,7 @@ export function Actions({
   const params = (form: FormData) => ({
     id,
     ...(step && { step }),
+    ...(form.has("checked") && { step: form.get("checked") as string }),
     ...(form.has("force") && { force: true }),
     ...(form.has("keepKeys") && { keepKeys: true }),
   });
@@ -222,6 +223,12 @@ function RetryWarning({ id, step }: { id: string; step: string | undefined }) {
   return (
     <>
       <Why state="retrying">{value.warning}</Why>
+      {value.toCheck && (
+        <label class="row">
+          <input type="checkbox" name="checked" value={value.toCheck.join(",")} />
+          I have checked the effect of {value.toCheck.join(", ")}, and reversed it if it happened
+        </label>
+      )}
       {value.withKeptKeys && (
         <label class="row">
           <input type="checkbox" name="keepKeys" />
