@@ -213,3 +213,18 @@ it("rejects a burst of starts after one slow search, if the ended runs are too s
   expect(starts.map(({ status }) => status)).toEqual(["rejected", "rejected", "rejected"]);
   expect(measure).toHaveBeenCalledTimes(1);
 });
+
+it("workflows that keep failing are rejected one after the other, and a healthy one goes on", async () => {
+  const { flows, ended, a, world } = await shop();
+  const run = async (name: string, type: string) =>
+    ended(await flows.start({ name, steps: [{ id: type }] }, sized(4_000)));
+  const failUntilRejected = async (name: string): Promise<void> => {
+    for (let count = 0; count < 200; count++) await run(name, "bad");
+  };
+  await expect(failUntilRejected("sync")).rejects.toThrow("STORE_FULL");
+  for (let count = 0; count < 30; count++) expect((await run("ship", "echo")).status).toBe("completed");
+  await expect(run("sync", "bad")).rejects.toThrow("STORE_FULL");
+  await expect(failUntilRejected("mail")).rejects.toThrow("STORE_FULL");
+  expect((await run("ship", "echo")).status).toBe("completed");
+  expect((await world.settle(stores(a).health())).bytes).toBeLessThan(0.92 * BYTES_MAX);
+});

@@ -278,7 +278,7 @@ export class RunWriter {
     const evictor = commit.change.version === 1 && commit.summary.parent === null ? this.#port.evictor : null;
     if (evictor === null) return written;
     return written.then((outcome) =>
-      outcome.type === "refused" ? evictor.admit(commit, outcome, () => this.#untilCertain(commit)) : outcome,
+      outcome.type === "refused" ? evictor.admit(commit, outcome, (again) => this.#untilCertain(again)) : outcome,
     );
   }
 

@@ -245,7 +245,10 @@ export function planCommit(commit: Commit, unique: () => string): Planned {
       ...(isReserved || before === null ? [] : [{ key: turn, exists: false }]),
       ...(holdsId && before === null ? [{ key: tombstoneKey(summary.id), exists: false }] : []), // WTS1
     ], // WM1
-    admission: before === null && summary.parent === null ? [{ key: NEW_RUN_KEY, exists: false }] : [],
+    admission:
+      before === null && summary.parent === null && commit.isAdmitted !== true
+        ? [{ key: NEW_RUN_KEY, exists: false }]
+        : [],
     parts: paged?.parts.slice(1) ?? [],
     operations: operations.concat(commit.writes as readonly StoreOperation[]),
     bytes: value.length + (paged?.parts[0]?.value.length ?? 0),
