@@ -256,3 +256,30 @@ describe("while a machine holds its lock", () => {
     expect(leaseOfProgram(undefined)).toBeUndefined();
   });
 });
+
+describe("the machine of a holder's parent crashes", () => {
+  const crashing = createMachine({ on: { jam: { actions: jam } } });
+
+  it.each(["a supervised child", "a node that recovers by itself"])(
+    "%s frees the lock within seconds",
+    async (parent) => {
+      const { world, add } = stage();
+      const heard: AnyEventObject[] = [];
+      const writer = { id: "writer", machine: jobOf(createMachine({}), { heard }) };
+      const importer = {
+        machine: crashing,
+        children: [{ id: "between", machine: createMachine({}), children: [writer] }],
+      };
+      const isSupervised = parent === "a supervised child";
+      const host = hosting(memoryLog({ clock: world.clock }), { leaseMs: 60_000 });
+      const root = add("farm", { ...host, children: isSupervised ? [{ id: "importer", ...importer }] : [] });
+      if (!isSupervised) add("farm.importer", importer);
+      const holds = (): number => heard.filter(({ type }) => type === "lock.held").length;
+      expect(await world.until(() => holds() === 1, { withinMs: 20_000 })).toBe(true);
+      machineAt(root, "farm.importer")
+        .send({ type: "jam" })
+        .catch(() => {});
+      expect(await world.until(() => holds() === 2, { withinMs: 4_000 })).toBe(true);
+    },
+  );
+});
