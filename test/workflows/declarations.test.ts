@@ -209,3 +209,20 @@ export async function doesNotCompile(flows: Workflows): Promise<void> {
   // @ts-expect-error -- the result is missing
   paid.build();
 }
+
+it("a step with a trigger rule must accept null for a result, which a skipped step does not have", () => {
+  const note = stepType("note", operation<{ paymentId: string | null; cents: number }, void>());
+  const joined = paid.step("note", note, ({ resultOf, variable }) => ({
+    input: { paymentId: resultOf("pay", "paymentId"), cents: variable("cents") },
+    trigger: "none_failed",
+  }));
+  paid.step("back", refund, ({ resultOf }) => ({ input: resultOf("pay"), trigger: "all_success" }));
+  // @ts-expect-error The payment may have been skipped.
+  paid.step("back", refund, ({ resultOf }) => ({ input: resultOf("pay"), trigger: "none_failed" }));
+  // @ts-expect-error So may a part of it.
+  paid.map("back", refund, [1], ({ resultOf }) => ({
+    input: { paymentId: resultOf("pay", "paymentId") },
+    trigger: "always",
+  }));
+  expect(joined).toBeDefined();
+});

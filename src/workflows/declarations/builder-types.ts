@@ -112,11 +112,16 @@ type Execution<Output> = Pick<
 };
 
 /** `input` is required unless the step works with `Default`, which it gets without one. */
-type InputField<Input, Default> = [Default] extends [Input]
-  ? { readonly input?: Template<Input> }
+type InputField<Input, Default, MayLackResults = false> = [Default] extends [Input]
+  ? { readonly input?: Template<Input, MayLackResults> }
   : [Input] extends [void]
     ? { readonly input?: undefined }
-    : { readonly input: Template<Input> };
+    : { readonly input: Template<Input, MayLackResults> };
+
+/** With any trigger rule but the default, a step can run although a step that it reads was skipped or has failed. */
+type TriggeredInput<Input, Default> =
+  | (InputField<Input, Default> & { readonly trigger?: "all_success" })
+  | InputField<Input, Default, true>;
 
 /** The fields of a step, or a function that makes them from references. Optional if every field is. */
 type FieldsArgument<Fields, Available> = object extends Fields
@@ -143,7 +148,7 @@ export interface WorkflowBuilder<Types extends WorkflowTypes> {
     ...fields: FieldsArgument<
       Ordering<Types["results"]> &
         Execution<TypesOf<Runner>["output"]> &
-        InputField<TypesOf<Runner>["input"], undefined>,
+        TriggeredInput<TypesOf<Runner>["input"], undefined>,
       Refs<Types>
     >
   ): UndoableBuilder<
@@ -159,7 +164,7 @@ export interface WorkflowBuilder<Types extends WorkflowTypes> {
     ...fields: FieldsArgument<
       Ordering<Types["results"]> &
         Execution<TypesOf<Runner>["output"]> &
-        InputField<TypesOf<Runner>["input"], Given<Item>> & {
+        TriggeredInput<TypesOf<Runner>["input"], Given<Item>> & {
           readonly map?: Omit<StepMap, "over" | "nameBy"> & { readonly nameBy?: true | (keyof Given<Item> & string) };
         },
       Refs<Types> & { readonly item: SelectWhole<Given<Item>> }

@@ -3,23 +3,32 @@ import type { Reference } from "../../../machines/workflows/references.js";
 
 declare const VALUE: unique symbol;
 
-/** A reference to a value of this type. At run time it is a plain `Reference`. */
-export interface TypedReference<Value> extends Reference {
+declare const ABSENT: unique symbol;
+
+/**
+ * A reference to a value of this type. At run time it is a plain `Reference`. `Absent` is what the reference gives for
+ * a step that was skipped or has failed: `null` for a result, and `never` for anything else.
+ */
+export interface TypedReference<Value, Absent = null> extends Reference {
   readonly [VALUE]: Value;
+  readonly [ABSENT]: Absent;
 }
 
 /** Objects that are kept whole, and have no parts to refer to. */
 type Whole = Date | Uint8Array;
 
-/** A value of this type in which any part may be a reference to a value of that part's type. */
-export type Template<Value> = unknown extends Value
+/**
+ * A value of this type in which any part may be a reference to a value of that part's type. With `MayLackResults`, only
+ * a part that can be `null` may refer to a step's result.
+ */
+export type Template<Value, MayLackResults = false> = unknown extends Value
   ? unknown
   :
-      | TypedReference<Value>
+      | TypedReference<Value, MayLackResults extends true ? Extract<Value, null> : null>
       | (Value extends Whole
           ? Value
           : Value extends object
-            ? { readonly [Key in keyof Value]: Template<Value[Key]> }
+            ? { readonly [Key in keyof Value]: Template<Value[Key], MayLackResults> }
             : Value);
 
 /** A reference to something that is missing is filled in with null. */
@@ -45,14 +54,14 @@ type Part<Value, Key> = Value extends readonly (infer Element)[]
 type At<Value, Path> = Path extends readonly [infer Key, ...infer Rest] ? At<Part<Value, Key>, Rest> : Value;
 
 /** Makes a reference from a path of up to five keys into `Root`. A key that does not exist does not compile. */
-export interface Select<Root> {
-  <A extends KeyOf<Root>>(a: A): TypedReference<At<Root, [A]>>;
-  <A extends KeyOf<Root>, B extends KeyOf<At<Root, [A]>>>(a: A, b: B): TypedReference<At<Root, [A, B]>>;
+export interface Select<Root, Absent = never> {
+  <A extends KeyOf<Root>>(a: A): TypedReference<At<Root, [A]>, Absent>;
+  <A extends KeyOf<Root>, B extends KeyOf<At<Root, [A]>>>(a: A, b: B): TypedReference<At<Root, [A, B]>, Absent>;
   <A extends KeyOf<Root>, B extends KeyOf<At<Root, [A]>>, C extends KeyOf<At<Root, [A, B]>>>(
     a: A,
     b: B,
     c: C,
-  ): TypedReference<At<Root, [A, B, C]>>;
+  ): TypedReference<At<Root, [A, B, C]>, Absent>;
   <
     A extends KeyOf<Root>,
     B extends KeyOf<At<Root, [A]>>,
@@ -63,7 +72,7 @@ export interface Select<Root> {
     b: B,
     c: C,
     d: D,
-  ): TypedReference<At<Root, [A, B, C, D]>>;
+  ): TypedReference<At<Root, [A, B, C, D]>, Absent>;
   <
     A extends KeyOf<Root>,
     B extends KeyOf<At<Root, [A]>>,
@@ -76,18 +85,18 @@ export interface Select<Root> {
     c: C,
     d: D,
     e: E,
-  ): TypedReference<At<Root, [A, B, C, D, E]>>;
+  ): TypedReference<At<Root, [A, B, C, D, E]>, Absent>;
 }
 
 /** As `Select`; without a key it refers to the whole value. */
 export interface SelectWhole<Root> extends Select<Root> {
-  (): TypedReference<Filled<Root>>;
+  (): TypedReference<Filled<Root>, never>;
 }
 
 /** What the fields of a declared step can refer to. */
 export interface References<Variables, Results> {
   /** A field of the run's input, or a part of one. */
   readonly variable: Select<Variables>;
-  /** The result of an earlier step, or a part of it. That step becomes a dependency. */
-  readonly resultOf: Select<Results>;
+  /** The result of an earlier step, or a part of it. That step becomes a dependency. In a step with a `trigger`, it may be `null`. */
+  readonly resultOf: Select<Results, null>;
 }
