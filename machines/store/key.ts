@@ -8,7 +8,7 @@ export type KeyEvent =
   | { readonly type: "key.deleted" }
   /** That of whoever put it last. */
   | { readonly type: "lease.ended" }
-  /** So much was written since that its last change has left the history. */
+  /** Its last change has left the history, by its age or by later writes. */
   | { readonly type: "history.passed" };
 
 const PUTS = { "key.put": "kept", "key.leased": "leased" } as const;

@@ -48,6 +48,14 @@ export const NEW_RUN_KEY = "ft/workflows/new-run";
 /** Without a backlog, tasks keep their checkpoints below this prefix, as binary values. */
 export const CHECKPOINTS_PREFIX = "ft/checkpoints/";
 
+/** The alarm at which old changes leave the history. Without it, a quiet store would keep a deleted value for ever. */
+export const EXPIRY_ALARM = "history";
+const HISTORY_MS = 86_400_000;
+/** The alarm rings at whole hours, so that a steady writer does not cause a record for each change that expires. */
+const EXPIRY_STEP_MS = 3_600_000;
+/** Changes that one decision forgets: a record holds them, whatever the length of their keys. */
+const EXPIRED_MAX = 250;
+
 const BEGIN: Progress = { revision: 0, oldest: 0, first: 1, last: 0, bytes: 0, pastBytes: 0 };
 
 export function progressOf(tables: Tables): Progress {
@@ -132,6 +140,7 @@ export class Ledger extends Draft<StoreNotice> {
     if (this.#changes.length > 0) {
       this.#forget(memory);
       this.set("progress", "", this.#progress);
+      if (progressOf(this.#before).pastBytes === 0) this.planExpiry();
       const usage = highUsageOf({ bytes: this.#progress.bytes, keys: this.size("keys") }, memory);
       this.tell(STORE_HOST, {
         type: "store.changed",
@@ -141,6 +150,27 @@ export class Ledger extends Draft<StoreNotice> {
         ...(usage && { usage }),
       });
     }
+    return this;
+  }
+
+  /** Sets the alarm for the oldest change, if the history has anything but latest versions. */
+  planExpiry(): void {
+    const { first, pastBytes } = this.#progress;
+    if (pastBytes === 0) return;
+    const { nowMs } = this.#facts;
+    const expiresMs = (rowAt(this, first)?.version.atMs ?? nowMs) + HISTORY_MS;
+    const atMs = expiresMs <= nowMs ? nowMs : Math.ceil(expiresMs / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
+    this.wake(EXPIRY_ALARM, atMs - nowMs, atMs);
+  }
+
+  /** Forgets the changes that are older than a day: a part now, the rest by the alarm. */
+  expire(): this {
+    const untilMs = this.#facts.nowMs - HISTORY_MS;
+    const end = Math.min(this.#progress.last + 1, this.#progress.first + EXPIRED_MAX);
+    while (this.#progress.first < end && (rowAt(this, this.#progress.first)?.version.atMs ?? 0) <= untilMs)
+      this.#forgetFirst();
+    this.set("progress", "", this.#progress);
+    this.planExpiry();
     return this;
   }
 
@@ -168,7 +198,7 @@ export class Ledger extends Draft<StoreNotice> {
     return version;
   }
 
-  /** Replaces the past values of a deleted run or checkpoint by null: an idle store would keep them for ever. */
+  /** Replaces the past values of a deleted run or checkpoint by null: they would stay as long as the history. */
   #erasePast(key: string): void {
     const bytes = bytesOfText(key);
     let place = rowAt(this, this.#progress.last)?.previous;
@@ -195,11 +225,16 @@ export class Ledger extends Draft<StoreNotice> {
     for (;;) {
       const { first, last, pastBytes } = this.#progress;
       if (first > last || (last - first < historyMax && pastBytes <= pastBytesMax)) return;
-      const row = rowAt(this, first);
-      this.#progress.first += 1;
-      this.#progress.oldest = row?.version.revision ?? this.#progress.oldest;
-      if (row !== undefined && placeOf(this, "keys", row.version.key) !== first) this.#drop(first, row); // SV4
+      this.#forgetFirst();
     }
+  }
+
+  #forgetFirst(): void {
+    const { first } = this.#progress;
+    const row = rowAt(this, first);
+    this.#progress.first += 1;
+    this.#progress.oldest = row?.version.revision ?? this.#progress.oldest;
+    if (row !== undefined && placeOf(this, "keys", row.version.key) !== first) this.#drop(first, row); // SV4
   }
 
   #drop(place: number, { version, bytes }: Row): void {

@@ -14,7 +14,7 @@
  */
 import type { Decision, Effects, Facts, LogMachine, Proposal, Refusal, Tables } from "../state/log-machine.js";
 import { unknownRequest } from "../state/unknown-request.js";
-import { Ledger, latestOf, progressOf } from "./ledger.js";
+import { EXPIRY_ALARM, Ledger, latestOf, progressOf } from "./ledger.js";
 import { changesSince, healthOf, historyOf, listKeys } from "./reading.js";
 import {
   refuseCheckpoint,
@@ -26,7 +26,7 @@ import {
   type StoreLimits,
 } from "./refusals.js";
 import type { StoreAnswer, StoreNotice, StoreOperation, StoreOptions, StoreRequest, StoreResult } from "./requests.js";
-import { carryOut, holds } from "./transaction.js";
+import { carryOut, holds, type Writer } from "./transaction.js";
 import { endWatches, unwatch, watch, watchesOf } from "./watching.js";
 
 type Decided = Decision<StoreAnswer, StoreNotice>;
@@ -54,7 +54,10 @@ export function createStore(options: StoreOptions = {}): LogMachine<StoreRequest
     version: 1,
     decide: (tables, proposal, facts) => decide(tables, proposal, facts, limits),
     left: (tables, lease, facts) => endLease(tables, lease, facts, limits),
-    rang: (tables, key, facts) => endLease(tables, key.slice(ALARM.length), facts, limits),
+    rang: (tables, key, facts) =>
+      key === EXPIRY_ALARM
+        ? new Ledger(tables, { caller: null }, facts).expire().effects
+        : endLease(tables, key.slice(ALARM.length), facts, limits),
   };
 }
 
@@ -98,11 +101,14 @@ function orRefuse(refusal: Refusal | null, answer: StoreAnswer): Decided {
 function write(ledger: Ledger, operation: StoreOperation, lease: string, limits: StoreLimits): Decided {
   const refusal = refuseOperations([operation], limits);
   if (refusal !== null) return { refusal };
-  return settle(ledger, [operation], lease, limits, ([result], revision) => ({ revision, ...(result as StoreResult) }));
+  return settle(ledger, [operation], { lease }, limits, ([result], revision) => ({
+    revision,
+    ...(result as StoreResult),
+  }));
 }
 
 function transact(ledger: Ledger, request: Of<"store.transaction">, lease: string, limits: StoreLimits): Decided {
-  const { compare, success, failure } = request;
+  const { compare, success, failure, keepsLeases } = request;
   for (const { key } of compare) {
     const refusal = refuseKey(key);
     if (refusal !== null) return { refusal };
@@ -113,7 +119,7 @@ function transact(ledger: Ledger, request: Of<"store.transaction">, lease: strin
   const succeeded = compare.every((each) => holds(ledger, each));
   const noSpace = succeeded ? refuseNewRun(ledger, compare, limits) : null;
   if (noSpace !== null) return { refusal: noSpace };
-  return settle(ledger, succeeded ? success : failure, lease, limits, (results, revision) => {
+  return settle(ledger, succeeded ? success : failure, { lease, keepsLeases }, limits, (results, revision) => {
     return { type: "store.decided", revision, succeeded, results };
   });
 }
@@ -122,7 +128,7 @@ function transact(ledger: Ledger, request: Of<"store.transaction">, lease: strin
 function settle(
   ledger: Ledger,
   operations: readonly StoreOperation[],
-  lease: string,
+  writer: Writer,
   limits: StoreLimits,
   toAnswer: (results: readonly StoreResult[], revision: number) => StoreAnswer,
 ): Decided {
@@ -130,7 +136,7 @@ function settle(
   const { whyFull } = ledger;
   const isOutOfMemory = whyFull !== undefined && ledger.progress.pastBytes === 0;
   const memory = whyFull === undefined ? limits : { ...limits, pastBytesMax: 0 };
-  const results = carryOut(ledger, operations, lease);
+  const results = carryOut(ledger, operations, writer);
   if ("refusal" in results) return results;
   const refusal =
     refuseCheckpoint(ledger, operations, limits) ??
@@ -154,5 +160,7 @@ function endLease(tables: Tables, lease: string, facts: Facts, limits: StoreLimi
   }
   endWatches(ledger, lease);
   if (count > LEASED_KEYS_MAX) ledger.wake(`${ALARM}${lease}`, 0);
-  return ledger.close(limits).effects;
+  // A history that release 0.13.0 has written has no alarm, and that release drops one that rings.
+  ledger.close(limits).planExpiry();
+  return ledger.effects;
 }

@@ -27,11 +27,17 @@ function relates(stored: unknown, is: NonNullable<StoreCompare["is"]>, wanted: u
   return false;
 }
 
+/** The client that writes. */
+export interface Writer {
+  readonly lease: string;
+  readonly keepsLeases?: boolean | undefined;
+}
+
 /** Does one after the other; nothing counts if one is refused. */
 export function carryOut(
   ledger: Ledger,
   operations: readonly StoreOperation[],
-  lease: string,
+  writer: Writer,
 ): readonly StoreResult[] | { readonly refusal: Refusal } {
   const results: StoreResult[] = [];
   for (const operation of operations) {
@@ -39,19 +45,20 @@ export function carryOut(
     const token = operation.type === "get" ? undefined : operation.token;
     const refusal = token === undefined ? null : refuseToken(ledger, key, token);
     if (refusal !== null) return { refusal };
-    results.push(carryOutOne(ledger, operation, lease));
+    results.push(carryOutOne(ledger, operation, writer));
   }
   return results;
 }
 
-function carryOutOne(ledger: Ledger, operation: StoreOperation, lease: string): StoreResult {
+function carryOutOne(ledger: Ledger, operation: StoreOperation, { lease, keepsLeases }: Writer): StoreResult {
   const { key, type } = operation;
   const entry = latestOf(ledger, key);
   if (type === "get") return { type: "store.got", entry };
   const token = operation.token ?? ledger.tokenOf(key);
   if (type === "put") {
     const { value, isLeased = false } = operation;
-    const { version } = ledger.put(key, { value, token, lease: isLeased ? lease : null });
+    const kept = keepsLeases === true ? (entry?.lease ?? null) : null;
+    const { version } = ledger.put(key, { value, token, lease: isLeased ? lease : kept });
     return { type: "store.put", version };
   }
   if (entry !== null) ledger.remove(key, token);

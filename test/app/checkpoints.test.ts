@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type App, snooze, startApp, type TaskContext } from "../../src/app.js";
+import { wholeStore } from "../../src/coordination/store/store.js";
 import { tasks } from "../../src/services.js";
 import { runningTask, testApp, type TestAppOptions } from "../../src/testing/index.js";
 import { Cluster } from "../actors/cluster/kit.js";
@@ -34,7 +35,7 @@ function never(): Promise<never> {
 }
 
 async function storedKeys(app: Pick<App, "store">): Promise<number> {
-  return (await app.store.list("ft/checkpoints/")).entries.length;
+  return (await wholeStore(app.node).list("ft/checkpoints/")).entries.length;
 }
 
 it("frees a name after an error, and rejects any other second use", async () => {

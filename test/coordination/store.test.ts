@@ -136,3 +136,17 @@ test.for(ENGINES)(
     await world.end(shop);
   },
 );
+
+test("an update leaves an ephemeral key with its process, whichever node makes it", async () => {
+  const { world, shop, a, b } = await hostedTree();
+  for (const key of ["own", "other", "kept"]) await world.settle(stores(a).put(key, 0, { isLeased: true }));
+  await world.settle(stores(a).update("own", () => 1));
+  await world.settle(stores(b).update("other", () => 1));
+  await world.settle(stores(a).update("kept", () => 1, { isLeased: false }));
+  const keys = async () => (await world.settle(stores(shop).list())).entries.map(({ key }) => key);
+  await world.settle(b.stop());
+  await world.run(60_000);
+  expect(await keys()).toEqual(["kept", "other", "own"]);
+  await world.settle(a.stop());
+  expect(await keys()).toEqual(["kept"]);
+});

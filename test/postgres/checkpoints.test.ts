@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { Client, Pool } from "pg";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type App, type AppOptions, snooze, startApp, type TaskContext } from "../../src/app.js";
+import { wholeStore } from "../../src/coordination/store/store.js";
 import { Database } from "../../src/base/postgres/database.js";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { hosting, tasks } from "../../src/services.js";
@@ -68,7 +69,7 @@ describe.for(Object.entries(STORAGES).filter(([name]) => IS_WHOLE || name !== "b
   async function countStored(app: App): Promise<number> {
     if ("schema" in options)
       return (await queryOnce(postgres, `select from ${options.schema}.task_checkpoints`)).length;
-    return (await app.store.list("ft/checkpoints/")).entries.length;
+    return (await wholeStore(app.node).list("ft/checkpoints/")).entries.length;
   }
 
   it("a woken task gets its values back after a restart, and its completion removes them", async () => {

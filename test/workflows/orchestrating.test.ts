@@ -1,7 +1,8 @@
 /** Stops, stalls, queues at nodes and steps that crash their process, in virtual time. */
 import { expect, it, vi } from "vitest";
 import { createNode, memoryLog } from "../../src/index.js";
-import { hosting, stores } from "../../src/services.js";
+import { wholeStore } from "../../src/coordination/store/store.js";
+import { hosting } from "../../src/services.js";
 import { SimulatedWorld } from "../../src/testing/index.js";
 import { type Executors, parallel, sequential, serveSteps, workflows } from "../../src/workflows.js";
 import { stepsContract } from "../../src/workflows/execution/agents.js";
@@ -107,7 +108,7 @@ it("fails only the step that crashes its process", async () => {
 
 it("reads as little for many waiting runs as for none", async () => {
   const { flows, world, a } = await orchestrated();
-  const list = vi.spyOn(stores(a), "list");
+  const list = vi.spyOn(wholeStore(a), "list");
   const entriesRead = async (): Promise<readonly number[]> => {
     await world.run(10_000);
     list.mockClear();
@@ -126,7 +127,7 @@ it("wakes a parked parent whose child was ended by a release that does not repor
   const id = await flows.start([{ id: "review", workflow: [{ id: "approve", signal: "approval" }] }]);
   await world.run(5_000);
   const child = (await flows.list({ parent: id }))[0]?.id ?? "";
-  const store = stores(a);
+  const store = wholeStore(a);
   const transaction = store.transaction.bind(store);
   vi.spyOn(store, "transaction").mockImplementationOnce(({ compare = [], success = [] }) =>
     transaction({ compare, success: success.filter(({ key }) => !key.includes("/ended/")).map(withoutMark) }),
@@ -141,7 +142,7 @@ it("rejects a run that a later release has stored in another layout", async () =
   const { flows, world, a } = await orchestrated();
   await flows.create([work("a")], { id: "r" });
   const later = (value: Uint8Array) => Buffer.from(Buffer.from(value).toString().replace('"layout":1', '"layout":2'));
-  await world.settle(stores(a).update("ft/workflows/run/r", later));
+  await world.settle(wholeStore(a).update("ft/workflows/run/r", later));
   await expect(world.settle(storeState(a).load("r"))).rejects.toThrow("update fractal-tree");
 });
 

@@ -1,6 +1,6 @@
 /** The conformance suite on the tree's store, and what is the store's own. */
 import { describe, expect, it } from "vitest";
-import { stores } from "../../src/services.js";
+import { wholeStore } from "../../src/coordination/store/store.js";
 import { storeState } from "../../src/workflows/state/store-state.js";
 import { awaitMany, testAwaited } from "./conformance/awaited.js";
 import { testPort } from "./conformance/port.js";
@@ -13,7 +13,7 @@ const open: OpenBackend = async (root) => ({
   effect: (name) => ({ type: "put", key: `effect/${name}`, value: name }),
   failingWrite: { type: "put", key: "", value: 1 },
   effects: async () =>
-    (await stores(root).list("effect/")).entries.flatMap(({ value, version }) =>
+    (await wholeStore(root).list("effect/")).entries.flatMap(({ value, version }) =>
       Array<string>(version).fill(value as string),
     ),
 });
@@ -41,8 +41,8 @@ describe("awaited runs", () => {
       const success = keys.map((key) => ({ type: "put", key, value: 1 }) as const);
       const removal = success.map(({ key }) => ({ type: "delete", key }) as const);
       for (let written = 0; written <= writes; written++) {
-        await stores(root).transaction({ success });
-        await stores(root).transaction({ success: removal });
+        await wholeStore(root).transaction({ success });
+        await wholeStore(root).transaction({ success: removal });
       }
       for (let place = 0; place < 12; place++) {
         await end(place);
@@ -58,8 +58,8 @@ describe("awaited runs", () => {
 it("leaves no key of a deleted run, or of an orchestrator that has closed", async () => {
   const { flows, root } = await openStage(open, { executors: { a: () => "x".repeat(7_000) }, maxParallel: 1 });
   const { id } = await flows.run([{ id: "a", map: { over: Array(120).fill(0) } }]);
-  expect((await stores(root).health()).keys).toBeGreaterThan(120);
+  expect((await wholeStore(root).health()).keys).toBeGreaterThan(120);
   await flows.delete(id);
   await flows.close();
-  expect((await stores(root).list()).entries).toEqual([]);
+  expect((await wholeStore(root).list()).entries).toEqual([]);
 });

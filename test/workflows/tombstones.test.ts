@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { testApp } from "../../src/testing/index.js";
+import { wholeStore } from "../../src/coordination/store/store.js";
 import type { Retention } from "../../src/workflows.js";
 import { readHead } from "../../src/workflows/state/store-layout.js";
-import { stores } from "../../src/services.js";
 
 const HOUR_MS = 3_600_000;
 const ORDER = { name: "order", steps: [{ id: "charge" }] };
@@ -18,7 +18,7 @@ async function shop(retention?: Retention, store = {}) {
   const app = await testApp({ name: "shop", logger: "silent", workflows, parts: { services: { store } } });
   onTestFinished(() => app.stop());
   const heldIds = async () =>
-    (await stores(app.node).list(TOMBSTONES)).entries.map(({ key }) => key.slice(TOMBSTONES.length));
+    (await wholeStore(app.node).list(TOMBSTONES)).entries.map(({ key }) => key.slice(TOMBSTONES.length));
   const prune = async (afterMs = 2_000): Promise<void> => {
     await app.pass(afterMs);
     await app.workflows.prune();
@@ -94,7 +94,7 @@ it("keeps a failed run for a week beyond the default bound", async () => {
 it("reads the tombstone and the head that release 0.13.0 stores", async () => {
   const { app, flows } = await shop();
   const tombstone = JSON.parse('{"name":"order","endedMs":4102444800000}') as object;
-  await stores(app.node).put(`${TOMBSTONES}order-1`, tombstone);
+  await wholeStore(app.node).put(`${TOMBSTONES}order-1`, tombstone);
   await expect(flows.start(OTHER, { id: "order-1" })).rejects.toMatchObject({ existing: "order" });
   const value = Buffer.from('[{"id":"order-2","dueMs":null},"",{"layout":1,"dueMs":null,"holdsId":true}]\n');
   expect(readHead({ key: "ft/workflows/run/order-2", value, revision: 1 } as never).holdsId).toBe(true);

@@ -12,7 +12,7 @@ export interface PutOptions extends HostWaitOptions {
   /**
    * The key lasts as long as this process: until it ends, or was silent for a whole lease. A process that puts the key again takes it over.
    *
-   * A `put` or `update` without this option makes such a key permanent.
+   * A `put` without this option makes such a key permanent. An `update` without it leaves the key with its process.
    *
    * @default false
    */
@@ -82,6 +82,9 @@ export interface StoreWatchOptions {
 }
 
 /**
+ * Keys that begin with `ft/` are reserved for the library: writing one is rejected, and lists and watches leave out the
+ * keys of runs and checkpoints.
+ *
  * All but `watch` throw RequestRefusedError (`reason`: `INVALID_KEY`, `VALUE_TOO_LARGE`, `STORE_FULL`, …), NotHostedError, WaitTimeoutError and
  * NodeEndedError; whatever writes throws LeaseLostError, too: then nobody can say whether it was written.
  */

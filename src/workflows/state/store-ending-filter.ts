@@ -9,7 +9,7 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { clientOf } from "../../coordination/client/client.js";
 import { STORE } from "../../coordination/host/store-pushes.js";
-import { stores } from "../../coordination/store/store.js";
+import { wholeStore } from "../../coordination/store/store.js";
 import type { Endpoint } from "../../node-api/node.js";
 import type { AwaitedRuns, EndingFilter } from "./state-manager.js";
 import { readHead, runKey } from "./store-layout.js";
@@ -46,7 +46,7 @@ export class StoreEndingFilter implements EndingFilter {
       this.#pollsToSkip = Math.min(this.#misses - 1, SKIPPED_POLLS_MAX);
     }
     if (this.#pollsToSkip > 0) this.#pollsToSkip--;
-    else this.#revision = (await stores(this.#node).list(RUNS, { limit: 1 })).revision;
+    else this.#revision = (await wholeStore(this.#node).list(RUNS, { limit: 1 })).revision;
     return null;
   }
 

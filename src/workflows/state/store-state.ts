@@ -9,7 +9,8 @@ import type { Endpoint } from "../../node-api/node.js";
 import { GroupCommit } from "../../base/async/group-commit.js";
 import { storeOperation } from "../../coordination/client/request-checks.js";
 import type { Store } from "../../coordination/store/store-api.js";
-import { stores } from "../../coordination/store/store.js";
+import { checkUserKey } from "../../coordination/store/reserved-keys.js";
+import { wholeStore } from "../../coordination/store/store.js";
 import type { Clock } from "../../base/time/clock.js";
 import { pollAt } from "../../base/time/manual-clock.js";
 import {
@@ -104,7 +105,7 @@ export class StoreState implements StateManager {
   constructor(node: Endpoint) {
     let count = 0;
     this.#node = node;
-    this.#store = stores(node);
+    this.#store = wholeStore(node);
     this.#clock = node.clock;
     this.#sweepAtMs = node.clock.now() + SWEEP_MS;
     this.#definitions = new StoreDefinitions(this.#store);
@@ -120,6 +121,7 @@ export class StoreState implements StateManager {
     if (type !== "put" && type !== "delete")
       throw new InvalidOptionError("write", write, "a put or a delete: the state is in the tree's store");
     if (key.startsWith(PREFIX)) throw new InvalidOptionError("write.key", key, `outside of ${PREFIX}`);
+    checkUserKey(key, type);
     storeOperation("write", write as StoreOperation);
   }
 

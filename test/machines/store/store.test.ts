@@ -279,7 +279,7 @@ describe("leases and tokens", () => {
     expect(store.list().keys).toHaveLength(86);
     store.pass(1);
     expect(store.list().keys).toEqual([]);
-    expect(store.alarms).toEqual([]);
+    expect(store.alarms).toEqual(["history"]);
   });
 
   it("a write under a token is refused after a greater one, also when the key was deleted meanwhile (SV6)", () => {

@@ -1,6 +1,7 @@
 /** What a confined child may ask of the root's services. */
 import { describe, expect, test } from "vitest";
 import { clientOf } from "../../../src/coordination/client/client.js";
+import { wholeStore } from "../../../src/coordination/store/store.js";
 import { hostContract } from "../../../src/coordination/host/host-contract.js";
 import { type Node, operation } from "../../../src/index.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
@@ -135,7 +136,7 @@ describe("checkpoints", () => {
     const { result } = await world.settle(tasks(hq).create({ type: "refund" }));
     expect(await world.settle(result)).toBe(100_001);
     await world.run(1_000);
-    expect([(await world.settle(stores(hq).list("ft/"))).entries, rejections()]).toEqual([[], []]);
+    expect([(await world.settle(wholeStore(hq).list("ft/"))).entries, rejections()]).toEqual([[], []]);
   });
 
   test("they count against its quota, and a sibling can neither read nor change them", async () => {
@@ -153,10 +154,10 @@ describe("checkpoints", () => {
     await world.settle(tasks(hq).create({ type: "refund" }));
     await world.until(() => isStored);
     expect(await verdictOf(world, stores(leeds).put("leeds/a", "x".repeat(20_000)))).toBe("QUOTA_EXCEEDED");
-    const { entries } = await world.settle(stores(hq).list("ft/"));
+    const { entries } = await world.settle(wholeStore(hq).list("ft/"));
     expect(entries).toHaveLength(2);
     for (const { key, value } of entries) {
-      for (const attempt of [stores(york).get(key), stores(york).delete(key), stores(york).put(key, value)])
+      for (const attempt of [wholeStore(york).get(key), wholeStore(york).delete(key), wholeStore(york).put(key, value)])
         expect(await verdictOf(world, attempt)).toBe("FORBIDDEN");
     }
   });

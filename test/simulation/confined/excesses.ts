@@ -1,5 +1,6 @@
 /** Episodes in which the faulty child uses too much of what it is granted. */
 import { locks, stores, tasks } from "../../../src/services.js";
+import { wholeStore } from "../../../src/coordination/store/store.js";
 import { packValue } from "../../../src/tasks/client/task-values.js";
 import { isWithin } from "../fleet/plan.js";
 import { BYTES_MAX } from "./plan.js";
@@ -36,7 +37,7 @@ function kindsOf(tree: Tree): Readonly<Record<string, Kind>> {
         failure: [],
       }),
       sizes: async () => {
-        const { entries } = await stores(tree.root.node).list("");
+        const { entries } = await wholeStore(tree.root.node).list("");
         return entries.filter(({ by }) => by !== null && isWithin(by, faultyPath)).map(({ value }) => lengthOf(value));
       },
     },

@@ -1,5 +1,6 @@
 /** Creates what lies outside the faulty child's grant, and takes pictures of it through the root's public clients. */
-import { barriers, elections, locks, stores, type TaskContext, tasks } from "../../../src/services.js";
+import { barriers, elections, locks, type TaskContext, tasks } from "../../../src/services.js";
+import { wholeStore } from "../../../src/coordination/store/store.js";
 import { isWithin } from "../fleet/plan.js";
 import { SECRET } from "./plan.js";
 import type { Tree } from "./tree.js";
@@ -60,7 +61,8 @@ export async function createOutside(tree: Tree): Promise<Loot> {
   const root = tree.root.node;
   const neighbour = siblings[0].node;
   for (const key of [...NAMES, `sites/leeds2/${SECRET}`])
-    if (!model.allows(key, "owns")) await stores(root).put(key, model.allows(key, "owns", "reads") ? "public" : SECRET);
+    if (!model.allows(key, "owns"))
+      await wholeStore(root).put(key, model.allows(key, "owns", "reads") ? "public" : SECRET);
   const held = await locks(neighbour).acquire("sites/leeds2/a");
   await locks(neighbour).acquire(`sites/leeds2/${SECRET}`);
 
@@ -88,7 +90,7 @@ export async function createOutside(tree: Tree): Promise<Loot> {
   await tasks(root).cancel(TASKS.cancelled);
   const [holder] = (await locks(root).describe("sites/leeds2/a")).holders;
   const claimToken = await begun;
-  const checkpointKeys = (await stores(root).list("ft/checkpoints/")).entries.map(({ key }) => key);
+  const checkpointKeys = (await wholeStore(root).list("ft/checkpoints/")).entries.map(({ key }) => key);
   if (holder === undefined || checkpointKeys.length === 0)
     throw new Error("the neighbour has no lock or no checkpoint");
   return { worker, lease: holder.lease, lockToken: held.token, claimToken, checkpointKeys };
@@ -100,7 +102,7 @@ export async function pictureOutside(tree: Tree): Promise<readonly string[]> {
   const root = tree.root.node;
   const isOutside = (name: string): boolean => !model.allows(name, "owns") && !/^flags\/\w+$/.test(name);
   const lines: unknown[] = [];
-  for (const { key, value, revision } of (await stores(root).list("")).entries)
+  for (const { key, value, revision } of (await wholeStore(root).list("")).entries)
     if (isOutside(key)) lines.push({ key, value, revision });
   for (const name of (await locks(root).list()).filter(isOutside).toSorted()) {
     const { holders, waiting } = await locks(root).describe(name);

@@ -1,6 +1,7 @@
 /** Users of `checkpoint` and `wake`: imports that store some pages, and then snooze until they are approved. */
 import { CHECKPOINTS_PREFIX } from "../../../machines/store/ledger.js";
-import { snooze, stores, type TaskContext, tasks } from "../../../src/services.js";
+import { snooze, type TaskContext, tasks } from "../../../src/services.js";
+import { wholeStore } from "../../../src/coordination/store/store.js";
 import { type Leaf, pick, type Stage } from "../../coordination/simulation/stage.js";
 
 const PAGES = 12;
@@ -62,7 +63,7 @@ export class Imports {
   }
 
   async faults({ node }: Leaf): Promise<readonly string[]> {
-    const { entries } = await stores(node).list(CHECKPOINTS_PREFIX);
+    const { entries } = await wholeStore(node).list(CHECKPOINTS_PREFIX);
     return entries.length === 0 ? [] : [`${entries.length} keys of checkpoints are left after their tasks`];
   }
 

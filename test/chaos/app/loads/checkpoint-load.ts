@@ -1,6 +1,7 @@
 /** Surveys: tasks that store checkpoints, and snooze for a day unless their time of approval has come. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { contract } from "fractal-tree";
 import { type AppOptions, operation, snooze, task, type TaskContext } from "fractal-tree/app";
 import { queryOnce } from "../../../support/servers/postgres-replica.js";
 import type { ProcessJournal } from "../../process-journal.js";
@@ -83,12 +84,33 @@ async function wake(caller: Caller, id: string, approvedMs: number): Promise<voi
   caller.journal.write({ type: "surveyWoken", id });
 }
 
+interface OwnersReply {
+  /** Absent while the root is not sure that it leads. */
+  readonly answer?: {
+    readonly entries: readonly { readonly value: { readonly id: string } }[];
+    readonly next: string | null;
+  };
+}
+
+/** `app.store` hides the keys of checkpoints, so they are read from the root. */
+const host = contract("ft-host", 1, { ask: operation<object, OwnersReply>() });
+
 /** Returns the ids of the tasks that have checkpoints. It reads the storage, because the API shows no leftovers. */
 export async function readCheckpointOwners({ app, plan, storage }: Caller): Promise<string[]> {
   if (plan.storage === "postgres") {
     const text = "select distinct convert_from(id, 'utf8') as id from fractal_tree.task_checkpoints";
     return (await queryOnce<{ id: string }>({ connectionString: storage }, text)).map(({ id }) => id);
   }
-  const { entries } = await app.store.list("ft/checkpoints/1/owners/");
-  return entries.map(({ value }) => (value as { id: string }).id);
+  const ids: string[] = [];
+  for (let after: string | null = null; ;) {
+    const request = { type: "store.list", prefix: "ft/checkpoints/1/owners/", after, limit: 1_000 };
+    const reply: OwnersReply = await app.node.request(host.ask, { service: "store", request });
+    if (reply.answer === undefined) {
+      await sleep(100);
+      continue;
+    }
+    ids.push(...reply.answer.entries.map(({ value }) => value.id));
+    after = reply.answer.next;
+    if (after === null) return ids;
+  }
 }
