@@ -52,6 +52,7 @@ test.for([
     steps: { child: { status: "failed" } },
   });
   await flows.rerun(id, {
+    from: "child",
     workflow: sequential({ id: "echo", undo: "echo" }, { id: "child", workflow: [{ id: "bad" }] }),
   });
   expect((await ended(id)).undo).toBe("completed");

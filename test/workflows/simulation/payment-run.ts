@@ -16,6 +16,7 @@ import {
   type Workflows,
   workSteps,
 } from "../../../src/workflows.js";
+import { uncertainStepsIn } from "../../../src/workflows/uncertain-reruns.js";
 import { World } from "../../tree/node/kit.js";
 import { pick } from "./dags.js";
 import { PaymentProvider, scriptedError } from "./payment-provider.js";
@@ -70,10 +71,21 @@ export class PaymentRun {
 
   async #begin(flows: Workflows, round: number): Promise<void> {
     if (round === 0) await flows.start(this.#plan(), { id: ORDER });
-    else await flows.rerun(ORDER, { keepKeys: this.#keepsKeys });
+    else await this.#rerun(flows);
     if (this.#isSoldOut || this.#isApproved) return;
     await flows.signal(ORDER, "approval");
     this.#isApproved = true;
+  }
+
+  /** If the re-run is rejected for an uncertain payment, the operator does what the error advises. */
+  async #rerun(flows: Workflows): Promise<void> {
+    try {
+      await flows.rerun(ORDER, { keepKeys: this.#keepsKeys });
+    } catch (error) {
+      if (uncertainStepsIn(error) === null) throw error;
+      this.#provider.refundAll();
+      await flows.rerun(ORDER, { from: "pay" });
+    }
   }
 
   /** Waits for the run's end, and returns whether it has completed. */
