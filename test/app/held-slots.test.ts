@@ -1,6 +1,7 @@
 /** An application wraps its handlers, which must not hide their waits from the lender of slots. */
 import { expect, it } from "vitest";
-import { type App, startApp } from "../../src/app.js";
+import { createMachine } from "xstate";
+import { actorKind, type App, fromTask, startApp } from "../../src/app.js";
 import { stepTimeMs } from "../../src/base/user-context.js";
 import { testApp } from "../../src/testing/index.js";
 import { double } from "./shop.js";
@@ -57,4 +58,22 @@ it("during pass, a child gets its loan once its type is resumed", async () => {
   await app.tasks.resume("child");
   await app.pass(3_600_000);
   expect(waitedMs).toEqual(Array.from({ length: 10 }, () => 2_000));
+});
+
+it.for(["a run", "an actor"])("during pass, handlers that await a task through %s end", async (through) => {
+  const invoke = { src: fromTask(double), input: 1, onDone: "done" };
+  const states = { asking: { invoke }, done: { type: "final" } } as const;
+  const asker = actorKind("asker", createMachine({ initial: "asking", states }));
+  const ask = async (): Promise<number> => await (await app.tasks.create(double, 1)).result;
+  const ingest = async ({ id }: { readonly id: string }): Promise<void> => {
+    if (through === "a run") return void (await app.workflows.run([{ id: "ask" }]));
+    await app.actors.of(asker).create(id);
+    await app.actors.of(asker).until(id, "done");
+  };
+  const tasks = { ingest, ...double.handler(({ input }) => 2 * input) };
+  const options = { actors: [asker], workflows: { executors: { ask } }, tasks, parts: { tasks: { slots: 2 } } };
+  await using app: Awaited<ReturnType<typeof testApp>> = await testApp({ name: "shop", ...options });
+  for (let count = 0; count < 6; count++) await app.tasks.create({ type: "ingest", delayMs: 1_000 });
+  await app.pass(15_000);
+  expect(await app.tasks.list({ type: "ingest", state: "completed" })).toHaveLength(6);
 });

@@ -1,6 +1,5 @@
 /** Handlers that hold all slots, and lend them if they wait for tasks which need one. */
 import { expect, it, vi } from "vitest";
-import { Observer } from "../../src/operations/observe/observer.js";
 import { type Task, type TaskContext, tasks, type Tasks } from "../../src/services.js";
 import { hostedTree } from "../coordination/kit.js";
 import { forever } from "../tree/node/kit.js";
@@ -18,8 +17,7 @@ async function withWorker(options: { readonly prefetch?: number } = {}, wait: Wa
   const album = (task: TaskContext) => run(String(task.input), "thumbnail", task);
   await world.settle(tasks(a).work({ album, thumbnail: () => "small", video: forever }, { slots: 2, ...options }));
   const runTwo = (type: string, input?: string) => Promise.allSettled([run(type, input), run(type, input)]);
-  const problems = () => world.settle(new Observer(b).read("attention", {}));
-  return { world, b, warn, runTwo, problems };
+  return { world, b, warn, runTwo };
 }
 
 const BOTH_SMALL = [{ value: "small" }, { value: "small" }];
@@ -79,42 +77,56 @@ it("an awaited task that is delayed, fails once or is costly gets its loan too",
   expect(await world.settle(result)).toBe("small");
 });
 
-it("a caller's wait gets no slot from handlers that do not wait", async () => {
-  const { world, b, runTwo } = await withWorker();
-  void runTwo("video");
-  await world.run(1_000);
-  void runTwo("thumbnail");
-  await world.run(300_000);
-  expect(await world.settle(tasks(b).list({ type: "thumbnail", state: "waiting" }))).toHaveLength(2);
-});
-
 it.each([{}, { prefetch: 4 }])(
-  "warns once, of no deadlock, when long handlers keep another type waiting, with %o",
+  "long handlers let one task of another type start after 10 s, with %o",
   async (options) => {
-    const { world, warn, runTwo, problems } = await withWorker(options);
-    void runTwo("video");
-    await world.run(1_000);
-    void Promise.allSettled([runTwo("video"), runTwo("thumbnail")]);
-    await world.run(55_000);
-    expect(warn).not.toHaveBeenCalled();
-    await world.run(10_000);
-    expect(warn.mock.calls).toMatchObject([
-      [{ event: "tasks.slotsBusy", holders: ["video"], waiting: ["thumbnail"] }, expect.stringContaining("{ slots")],
-    ]);
-    await world.run(235_000);
-    expect(warn).toHaveBeenCalledOnce();
-    expect(await problems()).not.toContainEqual(expect.objectContaining({ state: "blocked" }));
+    const { world, a, b } = await hostedTree();
+    const started: string[] = [];
+    const hang = ({ type }: TaskContext) => (started.push(type), forever());
+    await world.settle(tasks(a).work({ video: hang, audio: hang }, { slots: 2, ...options }));
+    for (const type of ["video", "video", "video", "audio", "audio"]) await world.settle(tasks(b).create({ type }));
+    await world.run(9_000);
+    expect(started).toEqual(["video", "video"]);
+    await world.run(2_000);
+    expect(started).toEqual(["video", "video", "audio"]);
+    await world.run(300_000);
+    expect(started).toHaveLength(3);
   },
 );
 
-it("is silent while the tasks behind long handlers lack more than a slot", async () => {
-  const { world, b, warn, runTwo } = await withWorker();
+it.each([1, 3])("with %i slots, a queue of handlers whose waits are hidden stalls only once", async (slots) => {
+  const { world, a, b } = await hostedTree();
+  const via = (type: string) => async () => await (await tasks(b).create({ type })).result;
+  await world.settle(tasks(a).work({ album: via("page"), page: via("thumbnail"), thumbnail: () => 1 }, { slots }));
+  const albums = await world.settle(Promise.all(Array.from({ length: 30 }, () => tasks(b).create({ type: "album" }))));
+  let ended = 0;
+  for (const { result } of albums) void result.then(() => (ended += 1));
+  await world.run(30_000);
+  expect(ended).toBe(30);
+});
+
+it("a worker whose handlers keep ending runs no more than its slots", async () => {
+  const { world, a, b } = await hostedTree();
+  const count = { running: 0, most: 0 };
+  const work = async (): Promise<void> => {
+    count.most = Math.max(count.most, (count.running += 1));
+    await new Promise<void>((end) => void a.clock.setTimeout(end, 8_000));
+    count.running -= 1;
+  };
+  await world.settle(tasks(a).work({ video: work, audio: work }, { slots: 1 }));
+  for (const type of ["video", "video", "video", "video", "audio"]) await world.settle(tasks(b).create({ type }));
+  await world.run(60_000);
+  expect(count).toEqual({ running: 0, most: 1 });
+});
+
+it("starts no task that lacks more than a slot", async () => {
+  const { world, b, runTwo } = await withWorker();
   void runTwo("video");
   await world.settle(tasks(b).pause("thumbnail"));
   void runTwo("thumbnail");
   await world.settle(tasks(b).create({ type: "album", needs: { gpu: true } }));
   await world.run(75_000);
-  expect(warn).not.toHaveBeenCalled();
+  expect(await world.settle(tasks(b).list({ state: "waiting" }))).toHaveLength(3);
 });
 
 it("is silent while handlers wait for tasks that run elsewhere", async () => {
@@ -141,11 +153,7 @@ it.each<[string, number, Wait]>([
   ["catch", 500, ({ result }) => result.catch(() => null)],
   ["the task's id", 500, ({ id }, queue) => queue.result(id, { timeoutMs: 600_000 })],
   ["a checkpoint", 500, ({ result }, _, task) => task?.checkpoint("thumbnail", () => result) ?? result],
-  [
-    "a callback",
-    700_000,
-    ({ result }) => new Promise((end, reject) => void result.then((value) => end(value), reject)),
-  ],
+  ["a callback", 11_000, ({ result }) => new Promise((end, reject) => void result.then((value) => end(value), reject))],
 ])("handlers that wait through %s end within %i ms", async (_, withinMs, wait) => {
   const { world, runTwo } = await withWorker({}, wait);
   let results: unknown;

@@ -20,8 +20,6 @@ export class HandlerWaits<Handler extends Waiter> {
   /** The waits whose trace shows no handler. */
   readonly unowned = new Set<Follower>();
   readonly #untraced = new Set<Follower>();
-  /** Those of `owned` that no trace confirms. */
-  readonly #presumed = new WeakSet<Follower>();
   readonly #handlerNamed: (frame: string) => Handler | undefined;
 
   constructor(handlerNamed: (frame: string) => Handler | undefined) {
@@ -49,12 +47,6 @@ export class HandlerWaits<Handler extends Waiter> {
     return this.#untraced.delete(wait) || this.owned.delete(wait) || this.unowned.delete(wait);
   }
 
-  /** Counts a wait as this handler's, whatever its trace shows. */
-  presume(wait: Follower, handler: Handler): void {
-    this.#presumed.add(wait);
-    this.#assign(wait, handler);
-  }
-
   /** Counts a wait as no handler's until it is reviewed. */
   disown(wait: Follower): void {
     this.#assign(wait, undefined);
@@ -73,7 +65,7 @@ export class HandlerWaits<Handler extends Waiter> {
   async #trace(wait: Follower): Promise<void> {
     const frames = await functionsAwaiting(wait.resolveWaiter);
     const traced = frames.map((frame) => this.#handlerNamed(frame ?? "")).find((handler) => handler !== undefined);
-    this.#assign(wait, traced ?? (this.#presumed.has(wait) ? this.owned.get(wait) : undefined));
+    this.#assign(wait, traced);
   }
 
   #assign(wait: Follower, handler: Handler | undefined): void {
@@ -85,7 +77,7 @@ export class HandlerWaits<Handler extends Waiter> {
 }
 
 /** Returns at most `count` items. */
-export function firstOf<Item>(items: Iterable<Item>, count: number): Item[] {
+function firstOf<Item>(items: Iterable<Item>, count: number): Item[] {
   const first: Item[] = [];
   for (const item of items) {
     first.push(item);

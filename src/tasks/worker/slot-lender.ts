@@ -6,8 +6,7 @@
  * of this node awaits get one: any other task might wait too, and so a whole queue would start at once.
  *
  * The lender _checks_ its workers from time to time. A worker is _quiet_ if none of its handlers has started or ended since
- * the last check. A _review_ traces known waits again, and asks again for the tasks that were not available. To _presume_
- * a wait is to count it as a handler's although no trace shows that, which is the last resort of a worker that stays full.
+ * the last check. A _review_ traces known waits again, and asks again for the tasks that were not available.
  *
  * LND1. A loan starts only if it fits beside the worker's other loans and its handlers that do not wait.
  * LND2. A loan ends with its attempt. The root counts it as a claim, and assigns nothing until the slots are free again.
@@ -17,7 +16,7 @@ import type { RemoteBoard } from "../client/task-board.js";
 import type { Follower, WaitObserver } from "../creator/task-follower.js";
 import { CheckTimer } from "./check-timer.js";
 import { releaseFrame, takeFrame } from "./handler-frames.js";
-import { firstOf, HandlerWaits } from "./handler-waits.js";
+import { HandlerWaits } from "./handler-waits.js";
 import type { HeldTask, Holder, Loan, SlotAccount } from "./slot-account.js";
 
 /** The checks become rarer while nothing changes, because a handler may rightly wait for hours. */
@@ -27,8 +26,6 @@ const CHECK_MAX_MS = 10_000;
 const REVIEW_MS = 1_000;
 /** How many tasks one worker asks for in vain before it waits for the next check. */
 const MISSES_MAX = 64;
-/** After so long without a change, a full worker takes the waits that no trace explains for those of its handlers. */
-const PRESUME_MS = 600_000;
 
 export class SlotLender implements WaitObserver {
   readonly #board: RemoteBoard;
@@ -135,10 +132,7 @@ export class SlotLender implements WaitObserver {
     }
     await this.#waits.traceNew();
     this.#hasChanged ||= this.#waits.hasUntraced;
-    for (const account of stuck) {
-      if (nowMs - account.quietSinceMs >= PRESUME_MS) await this.#presumeWaits(account);
-      await this.#lend(account);
-    }
+    for (const account of stuck) await this.#lend(account);
   }
 
   /** Begins a worker's quiet time. The next check follows soon, to see whether it has lasted. */
@@ -173,32 +167,6 @@ export class SlotLender implements WaitObserver {
     this.#hasEndedLoan = true;
     this.#delayMs = this.#firstDelayMs;
     await this.#check();
-  }
-
-  /**
-   * A callback hides a handler from the trace, so each handler may be waiting if there are as many waits for other types.
-   * Long handlers beside waiting callers look the same, so this lends only one slot, and never a worker's only one.
-   */
-  async #presumeWaits(account: SlotAccount): Promise<void> {
-    const { worker, holders } = account;
-    if (worker.slots === 1 || !account.isFull || account.hasWaiter) return;
-    account.quietSinceMs = this.#board.clock.now();
-    const others = worker.types.filter((type) => ![...holders].some(({ task }) => task.type === type));
-    if (others.length === 0) return;
-    const waits = firstOf(this.#waits.unowned, holders.size + MISSES_MAX);
-    const types = await Promise.all(waits.map(({ id }) => this.#typeOf(id)));
-    const starved = waits.filter((_, place) => others.includes(types[place] ?? ""));
-    // Waits tend to begin in the order of their handlers, so this one stays longest.
-    const newest = [...holders].at(-1);
-    if (newest === undefined || starved.length < holders.size) return;
-    for (const wait of starved) this.#waits.presume(wait, newest);
-  }
-
-  async #typeOf(id: string): Promise<string | undefined> {
-    const describe = (until?: AbortSignal) => this.#board.ask<"task.described">({ type: "task.describe", id }, until);
-    // An outage has its own warnings.
-    const answer = await this.#board.within({ timeoutMs: CHECK_MAX_MS }, describe).catch(() => null);
-    return answer?.task.type;
   }
 }
 

@@ -14,8 +14,8 @@ export class WorkerSlots {
     this.#free = slots;
   }
 
-  get waitingTypes(): readonly string[] {
-    return this.#waiting.map(({ type }) => type);
+  get waiting(): readonly Pick<Prefetched, "id" | "type">[] {
+    return this.#waiting;
   }
 
   /** Resolves when the task may start, with the number of slots that the caller gives back by `free`. */
