@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type App, snooze, startApp, type TaskContext } from "../../src/app.js";
+import { afterReading } from "../../src/base/time/late-timer.js";
 import { tasks } from "../../src/services.js";
 import { runningTask, testApp, type TestAppOptions } from "../../src/testing/index.js";
 import { Cluster } from "../actors/cluster/kit.js";
@@ -257,13 +258,13 @@ it("still times out after an error has waited", async () => {
 });
 
 it.for([1, 2])("warns of unfinished work only if another of %i attempts follows", async (maxAttempts) => {
-  await using app = await start(async ({ checkpoint }) => {
-    void checkpoint("hung", never);
+  await using app = await start(async ({ checkpoint }): Promise<void> => {
+    void checkpoint("hung", () => elapse(app, DAY_MS));
     await checkpoint("quick", () => 1);
     throw new Error("busy");
   });
   await app.tasks.create({ ...JOB, retry: { maxAttempts } });
-  await app.pass(0);
+  await app.pass(60_000);
   expect(app.warnings).toHaveLength(maxAttempts - 1);
 });
 
@@ -297,4 +298,79 @@ it("caught errors wait one minute in total, and a later snooze still waits", asy
   expect(caught).toBe(5);
   await app.pass(40_000);
   expect(await app.tasks.explain("j")).toMatchObject({ state: "delayed", checkpoints: ["upload"] });
+});
+
+it("stores the running checkpoints of a handler that throws, and starts no others", async () => {
+  const events: string[] = [];
+  await using app = await start(async ({ checkpoint, attempt }): Promise<void> => {
+    const pay = async (): Promise<void> => {
+      await checkpoint("charge", () => (events.push(`charge ${attempt}`), elapse(app, 5_000)));
+      await checkpoint("receipt", () => events.push(`receipt ${attempt}`));
+    };
+    const lookUp = async (): Promise<void> => {
+      await elapse(app, 1_000);
+      if (attempt === 1) throw new Error("busy");
+    };
+    await Promise.all([pay(), lookUp()]);
+  });
+  await app.tasks.create(JOB);
+  await app.pass(60_000);
+  expect(events).toEqual(["charge 1", "receipt 2"]);
+  expect(await app.tasks.explain("j")).toMatchObject({ state: "completed", failures: [{ message: "busy" }] });
+  expect(app.warnings).toEqual([]);
+});
+
+it.for([
+  { isFinal: false, waitMs: 60_000 },
+  { isFinal: true, waitMs: 0 },
+])("a handler's error waits $waitMs ms for a checkpoint that hangs", async ({ isFinal, waitMs }) => {
+  await using app = await start(async ({ checkpoint }): Promise<void> => {
+    void checkpoint("slow", () => elapse(app, DAY_MS));
+    await elapse(app, 1_000);
+    throw Object.assign(new Error("busy"), { isFinal });
+  });
+  await app.tasks.create({ ...JOB, retry: { maxAttempts: 1 } });
+  await app.pass(waitMs + 900);
+  expect((await app.tasks.explain("j")).state).toBe("running");
+  await app.pass(200);
+  expect(await app.tasks.explain("j")).toMatchObject({ state: "dead", failures: [{ message: "busy" }] });
+});
+
+it("stores the running checkpoint of a claim that is failed by hand", async () => {
+  await using app = await startApp({ name: "shop", storage: "memory", logger: "silent" });
+  const worker = await app.tasks.work({}, { types: ["job"] });
+  await app.tasks.create(JOB);
+  const first = await worker.next();
+  const [began, charged] = [new AbortController(), new AbortController()];
+  void first.checkpoint("charge", () => (began.abort(), once(charged.signal, "abort").then(() => "first")));
+  await once(began.signal, "abort");
+  const failed = first.fail(new Error("busy"), { retryAfterMs: 0 });
+  await new Promise<void>((resolve) => afterReading(app.node.clock, resolve));
+  charged.abort();
+  await failed;
+  await using second = await worker.next();
+  expect(await second.checkpoint("charge", () => "second")).toBe("first");
+});
+
+it("stores no stream that ends quietly at the abort in a failed handler's finally", async () => {
+  await using app = await start(async ({ checkpoint, attempt }): Promise<string> => {
+    const cleanUp = new AbortController();
+    const stream = async (): Promise<string> => {
+      if (attempt > 1) return "whole";
+      await Promise.race([once(cleanUp.signal, "abort"), elapse(app, DAY_MS)]);
+      return "half";
+    };
+    const lookUp = async (): Promise<void> => {
+      await elapse(app, 1_000);
+      if (attempt === 1) throw new Error("busy");
+    };
+    try {
+      return (await Promise.all([checkpoint("text", stream), lookUp()]))[0];
+    } finally {
+      cleanUp.abort();
+    }
+  });
+  const { result } = await app.tasks.create(JOB);
+  await app.pass(60_000);
+  expect(await result).toBe("whole");
 });

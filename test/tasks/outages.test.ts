@@ -121,14 +121,20 @@ test("a workflow step that returns on its signal after an outage is repeated", a
   expect((await world.settle(flows.result(id))).steps["load"]?.result).toBe("whole");
 });
 
-test.for([true, false])("a handler that is cut short every time ends as dead; at the abort: %s", async (isAtOnce) => {
+test.for([
+  { isAtOnce: true, throws: false },
+  { isAtOnce: false, throws: false },
+  { isAtOnce: true, throws: true },
+  { isAtOnce: false, throws: true },
+])("a handler that is cut short every time ends as dead: %o", async ({ isAtOnce, throws }) => {
+  const outcome = throws ? fail : () => "half";
   const { a, starts, started, stall, explain, create } = await setUp();
   await create({ retry: { maxAttempts: 1 } });
   for (let count = 1; count <= 4; count += 1) {
     const start = await started(count);
-    start.task.signal.addEventListener("abort", () => isAtOnce && start.end(() => "half"));
+    start.task.signal.addEventListener("abort", () => isAtOnce && start.end(outcome));
     await stall(a);
-    start.end(() => "half");
+    start.end(outcome);
   }
   await stall(a);
   expect(await explain()).toMatchObject({ state: "dead", failures: [{ code: "LEASE_LOST" }] });

@@ -12,8 +12,8 @@ type Trouble = "error" | "snooze";
 type Plan =
   /** A checkpoint. Its first runs end in the troubles, and its value passes `hops` promises on its way. */
   | { readonly kind: "call"; readonly ms: number; readonly hops: number; readonly troubles: readonly Trouble[] }
-  /** Code that is no checkpoint, and fails once. */
-  | { readonly kind: "plain"; readonly ms: number }
+  /** Code that is no checkpoint, and fails or snoozes once. */
+  | { readonly kind: "plain"; readonly ms: number; readonly trouble: Trouble }
   | { readonly kind: "sequence" | "all" | "allSettled" | "race" | "pool" | "nested"; readonly parts: readonly Plan[] };
 
 interface Fault {
@@ -32,6 +32,8 @@ interface Place {
 /** The long outage outlasts the worker's lease. */
 const OUTAGE_MS = { shortOutage: 300, longOutage: 30_000 };
 
+const PLAIN_ERROR = new Error("the lookup has failed");
+
 const RUNS = sized({ sample: { numRuns: 20 }, whole: {} });
 
 function plans(hasPlainFailures: boolean): fc.Arbitrary<Plan> {
@@ -42,7 +44,8 @@ function plans(hasPlainFailures: boolean): fc.Arbitrary<Plan> {
   };
   const some = (part: fc.Arbitrary<Plan>): fc.Arbitrary<Plan[]> => fc.array(part, { minLength: 2, maxLength: 3 });
   const race = fc.record({ kind: fc.constant("race"), parts: some(call(0)) });
-  const plain = hasPlainFailures ? fc.record({ kind: fc.constant("plain"), ms }) : call(0);
+  const trouble = fc.constantFrom<Trouble>("error", "snooze");
+  const plain = hasPlainFailures ? fc.record({ kind: fc.constant("plain"), ms, trouble }) : call(0);
   const leaf = fc.oneof(call(0), call(2), race, plain);
   const kind = fc.constantFrom("sequence", "all", "pool", "nested");
   // A handler that goes on after a failure has to clean up for itself, so `allSettled` has only leaves.
@@ -74,6 +77,9 @@ class GeneratedHandler {
     const cleanUp = new AbortController();
     try {
       await this.#run({ kind: "all", parts }, { ...place, cleanUps: [...place.cleanUps, cleanUp.signal] });
+    } catch (error) {
+      cleanUp.abort(error);
+      throw error;
     } finally {
       cleanUp.abort();
     }
@@ -81,7 +87,7 @@ class GeneratedHandler {
 
   async #run(plan: Plan, place: Place): Promise<unknown> {
     if (plan.kind === "call") return await this.#call(plan, place);
-    if (plan.kind === "plain") return await this.#work(plan.ms, ["error"], place);
+    if (plan.kind === "plain") return await this.#plain(plan, place);
     const steps = plan.parts.map((part, index) => () => this.#run(part, { ...place, name: `${place.name}/${index}` }));
     const startAll = (): Promise<unknown>[] => steps.map((step) => step());
     const lane = async (): Promise<void> => {
@@ -111,12 +117,21 @@ class GeneratedHandler {
     return name;
   }
 
-  /** Ends quietly after an abort, as streaming clients do. */
-  async #work(ms: number, troubles: readonly Trouble[], { name, clock, task, cleanUps }: Place): Promise<string> {
+  async #plain({ ms, trouble }: Extract<Plan, { kind: "plain" }>, place: Place): Promise<string> {
+    return await this.#work(ms, [trouble], place, PLAIN_ERROR);
+  }
+
+  /**
+   * Ends quietly after an abort, as streaming clients do. Only after a plain error of the handler does it throw, as the
+   * guide demands, because that attempt waits for its running checkpoints.
+   */
+  async #work(ms: number, troubles: readonly Trouble[], place: Place, error = new Error("busy")): Promise<string> {
+    const { name, clock, task, cleanUps } = place;
     const run = this.#countRun(name);
     if (run > troubles.length) this.repeated.push(name);
     if (ms > 0) await sleep(clock, ms);
-    if (run < troubles.length) throw troubles[run] === "snooze" ? snooze(10) : new Error("busy");
+    if (run < troubles.length) throw troubles[run] === "snooze" ? snooze(10) : error;
+    if (cleanUps[0]?.reason === PLAIN_ERROR) throw new Error("aborted");
     return [task.signal, ...cleanUps].some(({ aborted }) => aborted) ? "partial" : `run ${run}`;
   }
 

@@ -22,7 +22,7 @@ export class CheckpointWarnings {
     if (checkpoint === undefined || this.#limiter.admit(`unfinished ${type}`) === null) return;
     coreOf(this.#node)?.log.warn(
       { event: "checkpoints.unfinished", path: this.#node.path, task: id, type, checkpoint },
-      `an attempt of task ${id} (${type}) ended while its checkpoint ${JSON.stringify(checkpoint)} was running, so the next attempt repeats that work: throw or snooze inside a checkpoint, which waits a while for the others, or first await them with Promise.allSettled`,
+      `an attempt of task ${id} (${type}) ended while its checkpoint ${JSON.stringify(checkpoint)} was running, so the next attempt repeats that work: snooze inside a checkpoint, which waits a while for the others, or first await them with Promise.allSettled`,
     );
   }
 

@@ -39,7 +39,7 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   readonly #ends = new Map<string, AbortController>();
   /** The outcomes that no root has accepted, oldest first. */
   readonly #outcomes = new Map<string, KeptOutcome>();
-  /** How often each task's handler has returned after a lost lease had aborted its signal, oldest first. */
+  /** How often each task's handler has ended after a lost lease had aborted its signal, oldest first. */
   readonly #cutShort = new Map<string, number>();
 
   constructor(node: Endpoint) {
