@@ -134,7 +134,7 @@ function takeSet(flags: Flags, options: BackupFileOptions): Promise<SavedBackup[
   const prefix = flags.all === true ? null : actorPrefixOf(flags);
   return withSource(flags, options, async (source) => {
     const set = prefix === null ? await everythingIn(source, flags) : { index: catalogLog(prefix), actors: prefix };
-    return backupSet(set, (await source.readSet?.(set)) ?? source.takeLog, options);
+    return backupSet(set, source, options);
   });
 }
 
@@ -196,6 +196,7 @@ function raftSource(transport: Transport, { deadline: { signal } }: Operation): 
       assertPath("--log", name);
       return backupRaftLog(name, { ...options, transport });
     },
+    savesInTurn: true,
     defaultLog: async () => transport.tree,
     howToSaveMore: async () => {
       const members = await raftOperator(transport).status({ signal, timeoutMs: RAFT_STATUS_MS });

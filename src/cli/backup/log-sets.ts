@@ -17,6 +17,8 @@ export interface Source {
   readonly takeLog: TakeBackup;
   /** Returns a function that saves the logs of a set as of one moment, where `takeLog` would not. */
   readonly readSet?: (set: LogSet) => Promise<TakeBackup>;
+  /** True if a set's logs can only be saved one after another, while they may change. */
+  readonly savesInTurn?: true;
   readonly defaultLog: () => Promise<string>;
   /** Says what a backup of the root's log lacks, and how to save that. Null if it lacks nothing. */
   readonly howToSaveMore: () => Promise<string | null>;
@@ -34,28 +36,57 @@ export interface LogSet {
 }
 
 /** `options.file` is the folder. */
-export async function backupSet(set: LogSet, take: TakeBackup, options: BackupFileOptions): Promise<SavedBackup[]> {
+export async function backupSet(set: LogSet, source: Source, options: BackupFileOptions): Promise<SavedBackup[]> {
+  const take = (await source.readSet?.(set)) ?? source.takeLog;
   using operation = beginOperation("the backup of the logs", options, ["file", "overwrite"]);
   filePath("file", options.file);
   const { index, others = [], actors } = set;
   return await saveSet(index, options, async (draftOf) => {
     const saved: BackupInfo[] = [];
-    const save = async (log: string): Promise<void> => {
+    const takeIfWritten = async (log: string, file: string): Promise<BackupInfo | undefined> => {
       try {
-        saved.push(await take(log, { ...options, file: draftOf(log), signal: operation.deadline.signal }));
+        return await take(log, { ...options, file, overwrite: true, signal: operation.deadline.signal });
       } catch (error) {
         if (log === index || !(error instanceof RequestRefusedError && error.reason === "UNKNOWN_LOG")) throw error;
+        return undefined;
       }
     };
+    const save = async (log: string): Promise<void> => {
+      const info = await takeIfWritten(log, draftOf(log));
+      if (info !== undefined) saved.push(info);
+    };
+    const actorLogs: string[] = [];
     if (actors !== undefined) {
       const catalog = catalogLog(actors);
       await save(catalog);
       const shards = saved.length === 0 ? [] : await shardsOf(actors, draftOf(catalog), operation);
       for (const log of shards) await save(log);
+      actorLogs.push(catalog, ...shards);
     }
     for (const log of [index, ...others]) if (!saved.some((each) => each.log === log)) await save(log);
+    if (source.savesInTurn === true)
+      await assertUnchanged(actorLogs, saved, (log) => takeIfWritten(log, `${draftOf(index)}.again`));
     return saved;
   });
+}
+
+/**
+ * Reads the actors' logs a second time. If none has moved, the set shows the moment at which its last log was saved.
+ * Otherwise a message could be in its receiver's log and not in its sender's, or the other way round.
+ *
+ * @throws RequestRefusedError
+ */
+async function assertUnchanged(
+  logs: readonly string[],
+  saved: readonly BackupInfo[],
+  takeAgain: (log: string) => Promise<BackupInfo | undefined>,
+): Promise<void> {
+  const ends = new Map(saved.map(({ log, position }) => [log, position.index]));
+  for (const log of logs) {
+    if ((await takeAgain(log))?.position.index === ends.get(log)) continue;
+    const message = `a host wrote to the log ${log} during the backup, so nothing was saved; stop the hosts of the actors, and run the command again`;
+    throw new RequestRefusedError({ code: "BACKUP_UNAVAILABLE", message });
+  }
 }
 
 async function shardsOf(prefix: string, catalogFile: string, operation: Operation): Promise<string[]> {

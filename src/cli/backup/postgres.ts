@@ -7,6 +7,7 @@ import { postgresLog } from "../../log/postgres/postgres-log.js";
 import { CONNECTION_OPTIONS } from "../connection.js";
 import { applicationName, folderOf, recordedName, type Storage, type StorageFlags, storageOf } from "../storage.js";
 import { UsageError } from "../usage.js";
+import { leftBehindIn } from "./left-behind.js";
 import type { Source } from "./log-sets.js";
 import {
   assertTaskFilesPresent,
@@ -58,6 +59,7 @@ export async function withStoredLogs<Result>(
       const take = (): Promise<BackupInfo> => backupLog(name, { ...options, log });
       return actors ? take() : withBacklog(storage, { log: name, file: options.file }, take);
     },
+    savesInTurn: true,
     defaultLog: () => applicationName(storage, {}, QUERY_TIMEOUT_MS),
     howToSaveMore: async () => {
       await applicationName(storage, {}, QUERY_TIMEOUT_MS);
@@ -86,6 +88,12 @@ export async function restoreHooksFor({ storage, log, partial }: RestoreTarget, 
       if (owner !== null && info.log !== owner) {
         const conflict = `${file} holds the log ${info.log}, but the schema ${storage?.schema} belongs to the application ${owner}`;
         throw new UsageError(`${conflict}; give another --schema, or --log ${owner}`, usage);
+      }
+      const lost = storage === undefined || partial ? null : leftBehindIn(info, image.tables);
+      if (lost !== null) {
+        const problem = `${file} holds ${lost}, which an application on PostgreSQL does not read from a log`;
+        const remedy = "give --partial to do without them, or if your program does not use startApp";
+        throw new UsageError(`${problem}, so nothing was restored; ${remedy}`, usage);
       }
       if (!partial) await assertTaskFilesPresent(file, info, image);
       const files = await verifyTaskFiles(file, info);

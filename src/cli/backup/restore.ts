@@ -15,6 +15,7 @@ import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connectio
 import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { FLAG, parseArguments, showHelp, TEXT, UsageError, wholeNumber } from "../usage.js";
 import { STREAM_HELP, STREAM_OPTIONS, targetLogs } from "./jet-stream-target.js";
+import { isOfActorSet } from "./left-behind.js";
 import { catalogsLast, expandFolders, warnOfUnlistedSets } from "./log-sets.js";
 import { logLocationOf, restoreHooksFor } from "./postgres.js";
 import {
@@ -43,7 +44,8 @@ ${STREAM_HELP}
 
 Into PostgreSQL, with --storage
   Restore before the application's first start, into a log with the application's name. Missing tables are created.
-  FILE.backlog, FILE.tasks and FILE.checkpoints are restored with it.
+  FILE.backlog, FILE.tasks and FILE.checkpoints are restored with it. An application on PostgreSQL does not read the
+  actors and workflow runs of a folder or JetStream, so a backup that has any needs --partial.
 
 Into Raft
   --dir FOLDER                                 a new folder: a log of its own, or the first member of a new cluster
@@ -52,7 +54,8 @@ Into Raft
   --cluster ID                                 the id of the new cluster. Default: a random one, with --members
 
   --log NAME                                   the name of the new log. Default: the name in the backup
-  --partial                                    accepts a set of backups that lacks files, or mixes several runs
+  --partial                                    accepts a loss: a set that lacks files or mixes several backups, or
+                                               actors and workflow runs that do not move to PostgreSQL
   --clock-skew-ms N                            how far the old hosts' clocks may be ahead of this one. Default: 60000
   --timeout-ms N                               default: 600000
   --json                                       prints the result as one line of JSON
@@ -62,6 +65,8 @@ ${STORAGE_HELP}
 ${CONNECTION_HELP}
 
 ${EXIT_CODES}`;
+
+const ACTORS_ADVICE = "Host these actors with logActors. An application of startApp on PostgreSQL does not read them.";
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
@@ -97,7 +102,8 @@ export async function restore(args: readonly string[]): Promise<number> {
     if (storage !== undefined) {
       const backups = await intoPostgres(files, storage, options);
       const name = flags.log ?? (backups.length > 1 ? applicationIn(backups) : backups[0]?.log);
-      return print(flags, { backups }, name === undefined ? [] : [startAdvice(name)]);
+      const advice = name === undefined ? [] : [`Start the application with name: ${name}.`];
+      return print(flags, { backups }, backups.some(isOfActorSet) ? [ACTORS_ADVICE] : advice);
     }
     if (dir === undefined) return print(flags, { backups: await intoJetStream(files, flags, options) }, []);
     rejectFlags(flags, Object.keys(STREAM_OPTIONS), "with --dir", USAGE);
@@ -123,10 +129,6 @@ async function intoPostgres(
 /** Returns the root's log in a set of `backup --all`. An application's name has no dot. */
 function applicationIn(backups: readonly BackupInfo[]): string | undefined {
   return backups.find(({ log, set }) => set?.index === log && !log.includes("."))?.log;
-}
-
-function startAdvice(name: string): string {
-  return `Start the application with name: ${name}. It reads actors and workflow runs only from their own tables, not from a log.`;
 }
 
 async function intoJetStream(files: readonly string[], flags: Flags, options: Options): Promise<readonly BackupInfo[]> {
