@@ -162,8 +162,16 @@ export class JetStreamApi {
     const { error } = await this.#ask(`STREAM.CREATE.${this.stream}`, configOf(plan));
     // The name is in use if another candidate has created the stream at the same time.
     if (error === undefined || error.err_code === NAME_IN_USE) return;
-    if (plan.replicas === undefined && offersNoCopies(error)) return this.#create({ ...plan, replicas: 1 });
+    if (plan.replicas === undefined && offersNoCopies(error, this.#isSingleServer))
+      return this.#create({ ...plan, replicas: 1 });
     throw creationFailureOf(this.#options.name, error, plan.replicas ?? SAFE_REPLICAS);
+  }
+
+  /** Whether the connected server answers the requests itself, and has no cluster. A domain or prefix may lead to one. */
+  get #isSingleServer(): boolean {
+    const { connection, apiPrefix } = this.#options;
+    const { info } = connection;
+    return apiPrefix === DEFAULT_API_PREFIX && propertyOf(info, "jetstream") === true && !propertyOf(info, "cluster");
   }
 
   /** Returns the stream's state, or null if there is no stream. Also throws `LogTooNewError`. */

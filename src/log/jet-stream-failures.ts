@@ -30,6 +30,7 @@ const TOO_FEW_SERVERS = 10_005;
 /** Older servers report too few servers this way. */
 const TOO_FEW_RESOURCES = 10_023;
 const NOT_CLUSTERED = 10_074;
+const TOO_LITTLE_STORAGE = 10_047;
 
 export const ENABLE_JETSTREAM = "start nats-server with -js, or with jetstream in its configuration";
 const MORE_STORAGE = "give JetStream or the account more storage, or lower streamBytesMax of jetStreamLog()";
@@ -41,7 +42,7 @@ const REMEDIES: Readonly<Record<number, string>> = {
   10_026: "raise max_consumers of the account or stream: each process that reads the log needs one consumer",
   10_027: "raise max_streams of the account: each log needs one stream",
   10_039: "enable JetStream for this account",
-  10_047: MORE_STORAGE,
+  10_047: `${MORE_STORAGE}; each of its replicas counts against the account`,
   10_065: "another stream has subjects that overlap with this log's; narrow the subjects of that stream",
   10_074: "several replicas need a cluster: ask for one, or start more servers",
   10_076: ENABLE_JETSTREAM,
@@ -57,9 +58,12 @@ const PASSING: ReadonlySet<number> = new Set([10_008, 10_009, 10_118]);
 /** Why a consumer may be rejected for a while: no server to place it on, too many consumers, or a recreated stream. */
 const PASSING_FOR_CONSUMERS: ReadonlySet<number> = new Set([10_012, 10_023, 10_026, NO_SUCH_STREAM]);
 
-/** Whether the server is no part of a cluster, or the account has no tier for several copies. */
-export function offersNoCopies({ err_code: code }: ApiError): boolean {
-  return code === NOT_CLUSTERED || code === NO_SUCH_TIER;
+/**
+ * Whether the server is no part of a cluster, or the account has no tier for several copies. A single server counts each
+ * copy against the account's storage before it says that it has no cluster.
+ */
+export function offersNoCopies({ err_code: code }: ApiError, isSingleServer: boolean): boolean {
+  return code === NOT_CLUSTERED || code === NO_SUCH_TIER || (code === TOO_LITTLE_STORAGE && isSingleServer);
 }
 
 /** A cluster that lacks servers for the copies may still be starting. */

@@ -65,6 +65,16 @@ describe("an account with limits", () => {
     expect(await get(term, "k")).toContain(400);
   });
 
+  it("on storage holds streams up to its size on a single server", async () => {
+    const { url } = await start({ config: account("jetstream { max_file: 100MB, max_bytes_required: true }") });
+    const log = jetStreamLog(await connect(url, USER), { ...QUICK, streamBytesMax: 45_000_000 });
+    for (const name of ["x", "y"]) {
+      await using election = elect(name, { log });
+      await leads(election);
+    }
+    await expect(elect("z", { log }).next()).rejects.toThrow("more storage");
+  });
+
   it("on consumers has a candidate wait with a warning, until another one has deleted its consumer", async () => {
     const warned = warnings();
     const transport = await connect((await start({ config: account("jetstream { max_consumers: 1 }") })).url, USER);
