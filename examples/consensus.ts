@@ -9,12 +9,13 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode, elect, memoryTransport, type Node, type Transport } from "fractal-tree";
-import { raftLog } from "fractal-tree/raft";
+import { initRaftCluster, type RaftLog, raftLog } from "fractal-tree/raft";
 import { barriers, hosting, locks, stores, writeGuarded } from "fractal-tree/services";
 
 interface Member {
   readonly name: string;
   readonly node: Node;
+  readonly log: RaftLog;
   /** Ends the member as a crash would: the others get no notice. */
   kill(): Promise<void>;
 }
@@ -27,10 +28,13 @@ const folder = await mkdtemp(join(tmpdir(), "consensus-"));
 const stockFile = join(folder, "stock.txt");
 const network = memoryTransport();
 const elections = new EventEmitter<{ won: [Member] }>();
+// A cluster is created once, in one member's folder. Empty folders form none, because they might be lost disks.
+const { cluster } = await initRaftCluster({ dir: join(folder, "a"), member: "a", members: NAMES });
 const members = new Map(NAMES.map((name) => [name, startMember(name)]));
 
-// Each write is acknowledged once two of the three folders have it.
 const [first] = (await once(elections, "won")) as [Member];
+// Once the other members have joined, a write is acknowledged when two of the three folders have it.
+for (const name of NAMES) await first.log.add(name);
 for (let count = 1; count <= 25; count++) await stores(first.node).put("orders", count);
 console.log(`${first.name} is elected, and stores ${await ordersAt(first)} orders`);
 
@@ -60,7 +64,8 @@ await rm(folder, { recursive: true });
 function startMember(name: string): Member {
   const death = new AbortController();
   const transport = connectUntil(death.signal);
-  const log = raftLog({ member: name, members: NAMES, dir: join(folder, name), transport, leaseMs: LEASE_MS });
+  const dir = join(folder, name);
+  const log = raftLog({ cluster, member: name, members: NAMES, dir, transport, leaseMs: LEASE_MS });
   const node = createNode({ path: `shop.${name}`, transport, logger: "silent" });
   let root: Node | undefined;
 
@@ -75,13 +80,13 @@ function startMember(name: string): Member {
     for await (const term of elect("shop", { log, id: name, signal: death.signal })) {
       root = createNode({ path: "shop", transport, logger: "silent", ...hosting(term) });
       await root.start();
-      elections.emit("won", { name, node, kill });
+      elections.emit("won", { name, node, log, kill });
       await root.ended;
     }
   }
 
   void run();
-  return { name, node, kill };
+  return { name, node, log, kill };
 }
 
 /** Returns a connection to the network that drops every message once `signal` has aborted. */

@@ -63,6 +63,8 @@ async function leadAll(): Promise<void> {
 
 const acts = {
   ready: () => log.ready(),
+  /** Resolves when this founder votes in all logs. */
+  join: () => log.add(options.member ?? "main"),
   stand: () => void (term = election.next().then(({ value }) => value as Term)),
   decide: async () => put(await term),
   append: async () => append(await (records ??= openRecords())),

@@ -1,5 +1,6 @@
 /** What is measured on members of Raft, each a process. */
 import { join } from "node:path";
+import { initRaftCluster } from "fractal-tree/raft";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Reading } from "../harness/bench.js";
 import { forkProgram, together } from "../harness/child-process.js";
@@ -30,11 +31,15 @@ async function start(input: MemberInput): Promise<Member> {
 
 export async function startThree({ servers, folder }: Ground, silenceMs = 500) {
   const [members, tree] = [["a", "b", "c"], `t${++trees}`];
+  const { cluster } = await initRaftCluster({ dir: join(folder, tree, "a"), member: "a", members });
   const starting = members.map((member) =>
-    start({ options: { member, members, dir: join(folder, tree, member), silenceMs }, nats: { servers, tree } }),
+    start({
+      options: { cluster, member, members, dir: join(folder, tree, member), silenceMs },
+      nats: { servers, tree },
+    }),
   );
   const all = (await Promise.all(starting)) as [Member, Member, Member];
-  await Promise.all(all.map((each) => each.do("ready")));
+  await Promise.all(all.map((each) => each.do("join")));
   return { all, [Symbol.asyncDispose]: async () => together(...all)[Symbol.asyncDispose]() };
 }
 

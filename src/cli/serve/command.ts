@@ -48,7 +48,7 @@ several such processes one leads and the others stand by. Each logs JSON to stdo
   FRACTAL_TREE_RAFT_DIR          raft: this member's folder,
   FRACTAL_TREE_RAFT_MEMBER       its name,
   FRACTAL_TREE_RAFT_MEMBERS      and the names of all, separated by commas
-  FRACTAL_TREE_RAFT_CLUSTER      raft: the id from "fractal-tree raft init". With it, empty folders never form a cluster
+  FRACTAL_TREE_RAFT_CLUSTER      raft: the id from "fractal-tree raft init". A new cluster of several members needs it
   FRACTAL_TREE_POOLS             pools below the root, separated by commas
   FRACTAL_TREE_POSTGRES_URL      keeps workflows there; needs the package pg. Default: in the tree's store
   FRACTAL_TREE_POSTGRES_SCHEMA   of their tables. Default: fractal_tree

@@ -34,13 +34,13 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
    */
   readonly members?: readonly string[];
   /**
-   * The cluster's id, from `fractal-tree raft init`, `raft recover` or `restore`. Members with another id are rejected, and
-   * `bootstrap` is off. @default none
+   * The cluster's id, from `fractal-tree raft init`, `raft recover` or `restore`. A new cluster of several members needs
+   * one, because empty folders form no cluster. Members with another id are rejected. @default none
    */
   readonly cluster?: string;
   /**
-   * Whether founders with empty folders may form a new, empty cluster. With false they wait for a member that has data, so
-   * lost disks never look like a first start. @default true, or false with `cluster`
+   * Whether a single founder may begin with an empty folder. With false it fails to start, so a lost disk never looks like
+   * a first start. @default true for a single founder without `cluster`
    */
   readonly bootstrap?: boolean;
   /** The way to other members, and for operators to this one; it stays the caller's. @default none: it is the only member */
@@ -118,9 +118,10 @@ export function resolveRaftOptions(options: RaftLogOptions): ResolvedRaftOptions
   const { silenceMs = times.silenceMs, leaseMs = times.leaseMs, checkpointBytes = 8_388_608 } = options;
   atLeast("silenceMs", delay("silenceMs", silenceMs), "electionMaxMs", settings.electionMaxMs);
   const onWarning = callable("onWarning", options.onWarning ?? ((warning: Error) => surface(warning, "raftLog")));
+  const membership = resolveMembers(options, settings);
   return {
-    ...resolveMembers(options, settings),
-    ...resolveCluster(options),
+    ...membership,
+    ...resolveCluster(options, membership.members),
     dir: resolve(folderPathOf("dir", dir)),
     transport,
     settings: { ...settings, batchBytes: Math.min(settings.batchBytes, recordBytesMax) },
@@ -159,14 +160,18 @@ function resolveMembers(options: RaftLogOptions, { membersMax }: RaftSettings) {
   return { member, members };
 }
 
-function resolveCluster(options: RaftLogOptions): Pick<ResolvedRaftOptions, "cluster" | "bootstrap"> {
-  const { cluster, bootstrap = cluster === undefined } = options;
+function resolveCluster(
+  options: RaftLogOptions,
+  members: readonly string[],
+): Pick<ResolvedRaftOptions, "cluster" | "bootstrap"> {
+  const mayBootstrap = options.cluster === undefined && members.length === 1;
+  const { cluster, bootstrap = mayBootstrap } = options;
   if (cluster !== undefined) assertToken("cluster", cluster);
-  if (flag("bootstrap", bootstrap) && cluster !== undefined)
+  if (flag("bootstrap", bootstrap) && !mayBootstrap)
     throw new InvalidOptionError(
       "bootstrap",
       bootstrap,
-      'false with a cluster id; "fractal-tree raft init" creates the cluster',
+      'false with a cluster id or several members; "fractal-tree raft init" creates the cluster',
     );
   return { cluster: cluster ?? null, bootstrap };
 }

@@ -46,13 +46,15 @@ const WARNING_TIMEOUTS = 16;
  * What is wrong with the folder is found later, as a `RaftMemberError`: `elect` and `ready()` throw it, and with `hosting`
  * it is the `cause` of the failed start.
  *
+ * Create a cluster of several members first, with `fractal-tree raft init` or `initRaftCluster`.
+ *
  * A process that calls this but not `elect` stores data and votes, but never becomes the root.
  *
  * @throws InvalidOptionError, InvalidPathError
  * @example
  * ```ts
  * const transport = await connectNats({ servers: "nats://127.0.0.1:4222", tree: "shop" });
- * await using log = raftLog({ member: "a", members: ["a", "b", "c"], dir: "data/a", transport });
+ * await using log = raftLog({ cluster: "shop-1", member: "a", members: ["a", "b", "c"], dir: "data/a", transport });
  * for await (const term of elect("billing", { log })) {
  *   console.log(`term ${term.number}`);
  *   await term.ended;

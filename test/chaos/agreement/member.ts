@@ -72,7 +72,8 @@ function logOver(transport: Transport): Log {
   if (engine !== "raft") return engine === "memory" ? memoryLog() : jetStreamLog(transport, { replicas: 3 });
   // Often enough for kills to meet snapshots and checkpoints. Times without a leader are no failure.
   const sizes = { snapshotEvery: 100, entriesMax: 300, checkpointBytes: 100_000 };
-  return raftLog({ member, members, transport, dir: `${folder}/${member}`, ...sizes, onWarning: () => {} });
+  const dir = `${folder}/${member}`;
+  return raftLog({ cluster: "chaos", member, members, transport, dir, ...sizes, onWarning: () => {} });
 }
 
 async function lead(): Promise<void> {

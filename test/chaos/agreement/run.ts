@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "fractal-tree";
+import { initRaftCluster } from "fractal-tree/raft";
 import { GUARD_TABLE, readGuarded } from "fractal-tree/services";
 import { seededRandom } from "fractal-tree/testing";
 import { type NatsCluster, startNatsCluster } from "../../support/servers/nats-cluster.js";
@@ -57,6 +58,8 @@ export async function runAgreement(options: AgreementOptions): Promise<Agreement
   await using database = await startPostgres(await findPostgres());
   const client = database.connect();
   for (const statement of TABLES) await client.query(statement);
+  if (options.engine === "raft")
+    await initRaftCluster({ dir: join(folder, "m0"), member: "m0", members: placesOf("raft"), cluster: "chaos" });
   const run = new Run(options, { folder, cluster, database });
   try {
     await run.harm();
@@ -76,6 +79,10 @@ export async function runAgreement(options: AgreementOptions): Promise<Agreement
   const violations = [...run.violations, ...facts.violations];
   if (violations.length === 0) await rm(folder, { recursive: true });
   return { ...facts, violations, faults: run.faults, folder };
+}
+
+function placesOf(engine: AgreementOptions["engine"]): string[] {
+  return Array.from({ length: ENGINES[engine].members }, (_, each) => `m${each}`);
 }
 
 async function countIn(folder: string, file: string): Promise<number> {
@@ -147,7 +154,7 @@ class Run {
   #start(place: number): void {
     const { folder, cluster, database } = this.#world;
     const { engine } = this.#options;
-    const places = Array.from({ length: ENGINES[engine].members }, (_, each) => `m${each}`);
+    const places = placesOf(engine);
     const own = { engine, places, id: `m${place}-${++this.#names}`, place: `m${place}` };
     const settings: MemberSettings = { ...own, servers: cluster.urls, folder, database: database.folder };
     const program = join(this.#options.programs, "test/chaos/agreement/member.js");

@@ -5,10 +5,10 @@ import { logActors } from "../../../src/actors/state/log/log-actors.js";
 import { actorLogNames } from "../../../src/actors/state/log/names.js";
 import { type Log, memoryTransport } from "../../../src/index.js";
 import { connectNats, formatNatsPermissions, jetStreamLog, natsPermissions } from "../../../src/nats.js";
-import { raftLog } from "../../../src/raft.js";
 import { conformsToActorState } from "../../actors/state/conformance.js";
 import { actor, COMMITTED, FENCED, idsOf } from "../../actors/state/samples.js";
 import { scratchFolder } from "../../log/raft/folders.js";
+import { foundingMember } from "../../log/raft/founding-member.js";
 import { type NatsServer, startNatsServer } from "../../support/servers/nats-server.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { sample } from "../../support/sample.js";
@@ -28,7 +28,7 @@ describe.each(sample(RAFT_LOGS, 1))("logActors on %s", (_, members) => {
   beforeAll(() => {
     const [folder, transport] = [scratchFolder(), memoryTransport()];
     const shared = { members, transport, silenceMs: PATIENCE_MS, onWarning: () => {} };
-    const opened = members.map((member) => raftLog({ ...shared, member, dir: join(folder.path, member) }));
+    const opened = members.map((member) => foundingMember({ ...shared, member, dir: join(folder.path, member) }));
     logs = opened;
     return async () => {
       // Members that all close at once would wait `silenceMs` for a successor. Without a transport they end at once.

@@ -12,10 +12,10 @@ import { backupLog } from "../../../src/log/backup/backup.js";
 import { verifyBackup } from "../../../src/log/backup/file.js";
 import { restoreLog } from "../../../src/log/backup/restore.js";
 import { connectNats, jetStreamLog, type JetStreamLogOptions } from "../../../src/nats.js";
-import { raftLog } from "../../../src/raft.js";
 import { hosting, locks, stores } from "../../../src/services.js";
 import { HostDecisions } from "../../../src/coordination/host/host-decisions.js";
 import { scratchFolder } from "../../log/raft/folders.js";
+import { foundingMember } from "../../log/raft/founding-member.js";
 import { eventually } from "../../support/eventually.js";
 import { sample } from "../../support/sample.js";
 import { startNatsServer } from "../../support/servers/nats-server.js";
@@ -37,7 +37,9 @@ async function jetStream(options: JetStreamLogOptions = {}): Promise<Log> {
 
 function raft(members: readonly string[]): Log {
   const transport = memoryTransport();
-  const logs = members.map((member) => raftLog({ member, members, transport, dir: scratch(member), silenceMs: 5_000 }));
+  const logs = members.map((member) =>
+    foundingMember({ member, members, transport, dir: scratch(member), silenceMs: 5_000 }),
+  );
   onTestFinished(async () => void (await Promise.all(logs.map((log) => log.close()))));
   return logs[0] as Log;
 }

@@ -16,6 +16,7 @@ import {
 } from "../../../src/raft.js";
 import { eventually } from "../../support/eventually.js";
 import { scratchFolder } from "../../log/raft/folders.js";
+import { foundingMember } from "../../log/raft/founding-member.js";
 import { get, put } from "../../log/raft/kit.js";
 
 const members = ["a", "b", "c"];
@@ -27,9 +28,9 @@ function setUp() {
   const started: RaftLog[] = [];
   onTestFinished(() => close(started).then(() => folder[Symbol.dispose]()));
   const path = (name: string): string => join(folder.path, name);
-  const start = (member: string, options: Partial<RaftLogOptions> = {}): RaftLog => {
+  const start = (member: string, options: Partial<RaftLogOptions> = {}, open = raftLog): RaftLog => {
     const onWarning = ({ message }: Error): void => void warnings.push(message);
-    const log = raftLog({ member, members, dir: path(member), transport, silenceMs: 3_000, onWarning, ...options });
+    const log = open({ member, members, dir: path(member), transport, silenceMs: 3_000, onWarning, ...options });
     started.push(log);
     return log;
   };
@@ -51,7 +52,7 @@ function allVote(log: RaftLog): Promise<void> {
 
 /** Leaves three stopped members, of which `a` has every write. */
 async function usedCluster({ start }: ReturnType<typeof setUp>): Promise<number> {
-  const logs = members.map((member) => start(member));
+  const logs = members.map((member) => start(member, {}, foundingMember));
   await Promise.all(logs.map((log) => log.ready()));
   await lead(logs[0] as RaftLog, (term) => put(term, "other"), "y");
   const token = await lead(logs[0] as RaftLog, async (term) => {
@@ -62,7 +63,7 @@ async function usedCluster({ start }: ReturnType<typeof setUp>): Promise<number>
   return token;
 }
 
-it.each([{ bootstrap: false }, { cluster: "one" }])("forms no cluster from empty folders with %o", async (options) => {
+it.each([{}, { cluster: "one" }])("forms no cluster from empty folders with %o", async (options) => {
   const { start, warnings } = setUp();
   const fast = { ...options, heartbeatMs: 10, preVoteMs: 20, electionMinMs: 20, electionMaxMs: 40 };
   const [b, c] = [start("b", fast), start("c", fast)];
@@ -76,12 +77,13 @@ it("ends an only member with an empty folder if it may not create a cluster", as
     reason: "wrongFolder",
   });
   expect(() => start("a", { cluster: "one", bootstrap: true })).toThrow(/bootstrap must be false/);
+  expect(() => start("a", { bootstrap: true })).toThrow(/bootstrap must be false/);
 });
 
-it("keeps an existing cluster working with bootstrap off", async () => {
+it("keeps an existing cluster without an id working", async () => {
   const stage = setUp();
   await usedCluster(stage);
-  const [, b] = members.map((member) => stage.start(member, { bootstrap: false }));
+  const [, b] = members.map((member) => stage.start(member));
   expect(await lead(b as RaftLog, get)).toBe(50);
 });
 

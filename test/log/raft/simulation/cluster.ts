@@ -60,8 +60,10 @@ export class Cluster {
   }
 }
 
+/** Founders without a cluster id form their cluster from empty disks, as those of release 0.13.0 do. */
 export function simulatedMember(options: RaftLogOptions, disk: SimulatedDisk): Pick<Started, "member" | "log"> {
-  const resolved = resolveRaftOptions(options);
+  const { bootstrap = options.cluster === undefined } = options;
+  const resolved = { ...resolveRaftOptions(options), bootstrap };
   const member = new RaftMember(resolved, disk.mount(resolved.clock));
   return { member, log: raftLogOf(member) };
 }
