@@ -26,6 +26,8 @@ export interface Source {
   readonly logs?: readonly string[];
 }
 
+type SetSource = Pick<Source, "takeLog" | "readSet" | "savesInTurn">;
+
 /** The logs of a set. Those that nothing was written to get no file, such as a shard that no host has ever claimed. */
 export interface LogSet {
   /** The log whose file lists the others. It must exist. */
@@ -36,21 +38,21 @@ export interface LogSet {
 }
 
 /** `options.file` is the folder. */
-export async function backupSet(set: LogSet, source: Source, options: BackupFileOptions): Promise<SavedBackup[]> {
+export async function backupSet(set: LogSet, source: SetSource, options: BackupFileOptions): Promise<SavedBackup[]> {
   const take = (await source.readSet?.(set)) ?? source.takeLog;
   using operation = beginOperation("the backup of the logs", options, ["file", "overwrite"]);
   filePath("file", options.file);
   const { index, others = [], actors } = set;
+  const takeIfWritten = async (log: string, file: string): Promise<BackupInfo | undefined> => {
+    try {
+      return await take(log, { ...options, file, overwrite: true, signal: operation.deadline.signal });
+    } catch (error) {
+      if (log === index || !(error instanceof RequestRefusedError && error.reason === "UNKNOWN_LOG")) throw error;
+      return undefined;
+    }
+  };
   return await saveSet(index, options, async (draftOf) => {
     const saved: BackupInfo[] = [];
-    const takeIfWritten = async (log: string, file: string): Promise<BackupInfo | undefined> => {
-      try {
-        return await take(log, { ...options, file, overwrite: true, signal: operation.deadline.signal });
-      } catch (error) {
-        if (log === index || !(error instanceof RequestRefusedError && error.reason === "UNKNOWN_LOG")) throw error;
-        return undefined;
-      }
-    };
     const save = async (log: string): Promise<void> => {
       const info = await takeIfWritten(log, draftOf(log));
       if (info !== undefined) saved.push(info);

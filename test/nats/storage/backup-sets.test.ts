@@ -26,7 +26,7 @@ async function setUp() {
   for (const shard of SHARDS) await (await kind.claim(shard)).commit({ actors: [actor(`o-${shard}`)] });
   const take: TakeBackup = (name, options) => backupLog(name, { ...options, log: source });
   const save = async (name: string): Promise<string[]> =>
-    (await backupSet(ACTORS, take, { file: path(name) })).map(({ file }) => file);
+    (await backupSet(ACTORS, { takeLog: take }, { file: path(name) })).map(({ file }) => file);
   return { path, take, save, files: await save("saved") };
 }
 
@@ -120,10 +120,12 @@ it("keeps the previous set when a backup fails halfway, and needs no overwrite f
   const before = files.map((file) => readFileSync(file));
   const failing: TakeBackup = (name, options) =>
     name.endsWith(".1") ? Promise.reject(new Error("cut")) : take(name, options);
-  await expect(backupSet(ACTORS, failing, { file: path("saved"), overwrite: true })).rejects.toThrow("cut");
+  await expect(backupSet(ACTORS, { takeLog: failing }, { file: path("saved"), overwrite: true })).rejects.toThrow(
+    "cut",
+  );
   expect(files.map((file) => readFileSync(file))).toEqual(before);
   await expect(save("saved")).rejects.toMatchObject({ reason: "BACKUP_EXISTS" });
-  await expect(backupSet(ACTORS, failing, { file: path("new") })).rejects.toThrow("cut");
+  await expect(backupSet(ACTORS, { takeLog: failing }, { file: path("new") })).rejects.toThrow("cut");
   await save("new");
   expect(readdirSync(path("new"))).toEqual(readdirSync(path("saved")));
 });
