@@ -16,7 +16,6 @@ type Check = (start: Start) => Promise<void>;
 /** The examples that end by themselves and need no server, with a part of what each prints. */
 const OUTPUTS: Readonly<Record<string, string | RegExp>> = {
   "batches/main": "25 items in 3 batches; 1 needed a task of its own\n",
-  consensus: /is rejected: STALE_TOKEN\n.* restarts from its folder, and reads 25 orders\n/,
   "devices/generated.test": /pass 1\n/,
   "devices/grid.test": /pass [1-9]/,
   "emit/door": /^3\n$/,
@@ -55,6 +54,11 @@ const send = (method: string, url: string, body: object): Promise<Response> =>
 /** By the example's path in `examples`, without `.ts`. */
 export const EXAMPLES: Readonly<Record<string, Check>> = {
   ...Object.fromEntries(Object.entries(OUTPUTS).map(([name, output]) => [name, printing(output)])),
+
+  /** The example of 0.13.0 starts three members with empty folders, which wait and name the upgrade step. */
+  async consensus(start) {
+    expect(await start().killedAfterWarning("raft init")).toContain('run "fractal-tree raft init" for a first start');
+  },
 
   /** It only exports a pool, which connects at its first query. */
   async "token-pool"(start) {

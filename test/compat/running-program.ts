@@ -43,6 +43,13 @@ export class RunningProgram {
     return this.#stdout;
   }
 
+  /** Resolves with the error output once that has this text, and kills the program. */
+  async killedAfterWarning(expected: string): Promise<string> {
+    await vi.waitUntil(() => this.#child.exitCode !== null || this.#stderr.includes(expected), PATIENTLY);
+    this.#child.kill("SIGKILL");
+    return this.#stderr;
+  }
+
   /** Resolves with the first match in the output. */
   async printed(expected: RegExp | string): Promise<string> {
     const find = (): string | undefined => {
