@@ -34,7 +34,7 @@ function never(): Promise<never> {
   return new Promise(() => {});
 }
 
-async function storedKeys(app: Pick<App, "store">): Promise<number> {
+async function storedKeys(app: Pick<App, "node">): Promise<number> {
   return (await wholeStore(app.node).list("ft/checkpoints/")).entries.length;
 }
 
