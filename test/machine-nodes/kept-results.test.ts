@@ -50,6 +50,12 @@ describe("an event from a parent in the same thread", () => {
     expect((heapBytes() - before) / 5_000).toBeLessThan(100);
   });
 
+  test("is rejected if an event of another type has had its commandId", async () => {
+    await using tree = await bankWithCounter();
+    await tree.handle.send({ type: "open" }, { commandId: "visitor-17" });
+    await expect(tree.handle.send(ADD, { commandId: "visitor-17" })).rejects.toThrow("that of the event open");
+  });
+
   test("runs once if it has a commandId", async () => {
     await using tree = await bankWithCounter();
     await tree.addOften(3);
