@@ -6,7 +6,7 @@
  *       once, and never to another.
  * EVL2. An end at which posts have to wait tells its peer, and later ones for that target wait there. So a backlog stays in
  *       its sender's process: it fills no relay's heap, and does not die with one.
- * EVL3. What an end holds for its peer is bounded. A peer that ignores EVL2 loses its session.
+ * EVL3. A confined peer cannot take the room of the others, which share the bounds of `waiting.ts`. A peer that ignores EVL2 loses its session.
  * EVL4. If the peer's process is lost, the end knows what may be lost with it.
  * EVL5. A post that a dead process may have got can go to no successor. So few are sent to a peer that may be dead.
  */
@@ -18,7 +18,7 @@ const WINDOW_POSTS = 1_024;
 const WINDOW_BYTES = 4 * MIB;
 /** A peer may send a whole window before it hears of a pause, and more if that news has to be repeated. */
 const WINDOWS_AFTER_PAUSE_MAX = 4;
-const KEPT_BYTES_MAX = 64 * MIB;
+const CONFINED_BYTES_MAX = 64 * MIB;
 const PAUSES_BYTES_MAX = 16 * MIB;
 const PAUSE_BYTES = 200;
 /** A peer that gets posts is heard more often than this, unless the line is long. */
@@ -33,6 +33,8 @@ export interface Pause {
   readonly why: string;
   /** They wait for a node that stops or drains. Replies may still be sent, because it takes those. */
   readonly isOfStop: boolean;
+  /** Their target has ended, and is not restarted. */
+  readonly isLeftDown?: boolean;
 }
 
 export interface Size {
@@ -46,6 +48,8 @@ interface Kept {
   told: Pause | null;
   postsSincePause: number;
   bytesSincePause: number;
+  /** The events that the peer has added behind these, as far as it has told. */
+  addedCount: number;
 }
 
 export interface Line {
@@ -61,6 +65,7 @@ export interface Line {
   keptBytes: number;
   /** The peer passes events on to other processes, and so holds some that it has acknowledged. */
   isPeerRelay: boolean;
+  isPeerConfined: boolean;
   /** Until when the latest event that was sent may wait. */
   sentUntilMs: number;
 }
@@ -75,6 +80,7 @@ export function createLine(): Line {
     kept: new Map(),
     keptBytes: 0,
     isPeerRelay: false,
+    isPeerConfined: false,
     sentUntilMs: -Infinity,
   };
 }
@@ -167,10 +173,10 @@ export function judgeArrival(
   return "take";
 }
 
-/** Returns false if this end holds too much for the peer already (EVL3). */
+/** Returns false if the peer is confined, and this end holds too much for it already (EVL3). */
 export function keep(line: Line, target: string, { count, bytes }: Size): boolean {
-  if (line.keptBytes >= KEPT_BYTES_MAX) return false;
-  const kept = line.kept.get(target) ?? { count: 0, told: null, postsSincePause: 0, bytesSincePause: 0 };
+  if (line.isPeerConfined && line.keptBytes >= CONFINED_BYTES_MAX) return false;
+  const kept = line.kept.get(target) ?? { count: 0, told: null, postsSincePause: 0, bytesSincePause: 0, addedCount: 0 };
   kept.count += count;
   line.kept.set(target, kept);
   line.keptBytes += bytes;
@@ -182,7 +188,8 @@ export function pauseToTell(line: Line, target: string, cause: Omit<Pause, "coun
   const kept = line.kept.get(target);
   if (kept === undefined) return null;
   const { told } = kept;
-  if (told?.kind === cause.kind && told.isOfStop === cause.isOfStop && told.count >= kept.count) return null;
+  const isAlike = told?.kind === cause.kind && told.isOfStop === cause.isOfStop && told.isLeftDown === cause.isLeftDown;
+  if (isAlike && told.count >= kept.count) return null;
   kept.told = { count: kept.count, ...cause };
   return kept.told;
 }

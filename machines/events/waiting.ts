@@ -11,6 +11,11 @@ const LANE_BYTES_MAX = 64 * MIB;
 const THREAD_BYTES_MAX = 256 * MIB;
 /** The rest is kept for targets that take their events, so that absent ones cannot block those. */
 const STUCK_THREAD_BYTES_MAX = 192 * MIB;
+/** The rest is kept for short lanes, so that a flood for a slow target cannot block its neighbours. */
+const FLOODED_THREAD_BYTES_MAX = 240 * MIB;
+const SHORT_LANE_BYTES_MAX = MIB;
+/** Refusals may exceed the other bounds, because they say that those were reached. */
+const REFUSALS_THREAD_BYTES_MAX = 272 * MIB;
 
 /** For how long a stop waits for a target that does not answer. */
 export const SILENCE_AT_STOP_MS = 1_000;
@@ -40,9 +45,13 @@ export function whyFull(backlog: Backlog): string | null {
   return hasThreadRoom(backlog) ? null : "too many events wait in this process already";
 }
 
-export function hasThreadRoom({ hindrance, threadBytes }: Backlog): boolean {
-  const isStuck = hindrance !== null && hindrance.kind !== "busy";
-  return threadBytes < (isStuck ? STUCK_THREAD_BYTES_MAX : THREAD_BYTES_MAX);
+export function hasThreadRoom({ bytes, hindrance, threadBytes }: Backlog): boolean {
+  if (hindrance !== null && hindrance.kind !== "busy") return threadBytes < STUCK_THREAD_BYTES_MAX;
+  return threadBytes < (bytes < SHORT_LANE_BYTES_MAX ? THREAD_BYTES_MAX : FLOODED_THREAD_BYTES_MAX);
+}
+
+export function hasRoomForRefusal({ threadBytes }: Backlog): boolean {
+  return threadBytes < REFUSALS_THREAD_BYTES_MAX;
 }
 
 /** Whether a stopping node goes on waiting for events that have met this hindrance for so long. */

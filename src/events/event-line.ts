@@ -5,21 +5,27 @@
  *       and all later ones in front of their lanes, so that a successor gets them in order.
  */
 import * as rules from "../../machines/events/line.js";
+import { growthReportMs, type PeriodEnd } from "../../machines/events/trend.js";
 import { SILENCE_AT_STOP_MS } from "../../machines/events/waiting.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../tree/protocol/messages.js";
 import { lastToken, parentPath } from "../tree/protocol/path.js";
 import { hasReplies, type Hindrance, type Post } from "../tree/protocol/post.js";
 import type { Channel } from "../tree/session/channel.js";
+import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { LineEnd, SessionEvents } from "../tree/node/core/line-end.js";
 import { OutgoingEvents } from "./event-message.js";
+import { noteCameBack } from "./exited-receivers.js";
 import { threadOf } from "./lane.js";
 import { dropPosts } from "./losses.js";
+import { PausedTarget } from "./paused-target.js";
 import { Wakers } from "./wakers.js";
 import type { NodeParts } from "../tree/node/node-parts.js";
 import { lossLog } from "./event-node.js";
 import { HINDRANCE_KINDS } from "../../machines/node/hindrance.js";
 
 const REASON_LENGTH_MAX = 200;
+/** The values of a `LineMessage`'s `trend`. */
+const TREND = { none: 0, shrunk: 1, notShrunk: 2 };
 
 export interface EventLinePort {
   readonly node: NodeParts;
@@ -66,7 +72,7 @@ export class EventLine implements SessionEvents {
   #lastWordSeq = 0;
   #cancelTimer: (() => void) | null = null;
   readonly #awaitingAck = new Wakers();
-  readonly #awaitingTarget = new Map<string, Wakers>();
+  readonly #awaitingTarget = new Map<string, PausedTarget>();
 
   constructor(port: EventLinePort, { peerPath, peerBoot }: LineEnd) {
     const { core } = port.node;
@@ -104,8 +110,7 @@ export class EventLine implements SessionEvents {
       return { kind: "silent", why: end.absence || `${this.peer} does not answer`, whenOver }; // EVL5
     }
     const pause = this.state.pauses.size === 0 ? undefined : this.state.pauses.get(target);
-    if (pause !== undefined && !(pause.isOfStop && hasReplies(post)))
-      return { kind: pause.kind, why: pause.why, isOfStop: pause.isOfStop, whenOver: this.#wakersOf(target).add }; // EVL2
+    if (pause !== undefined && !(pause.isOfStop && hasReplies(post))) return this.#behindPause(target, pause); // EVL2
     if (!rules.isWindowFull(this.state) && !channel.isBackedUp) return undefined;
     return { kind: "busy", why: `the line to ${this.peer} is full`, whenOver };
   }
@@ -117,10 +122,13 @@ export class EventLine implements SessionEvents {
     return this.#end?.isLocal === true || (this.#port.node.core.options.transport.connected && !channel.isOverdue);
   }
 
-  #wakersOf(target: string): Wakers {
-    const wakers = this.#awaitingTarget.get(target) ?? new Wakers();
-    this.#awaitingTarget.set(target, wakers);
-    return wakers;
+  #behindPause(path: string, { kind, why, isOfStop, isLeftDown = false }: rules.Pause): Hindrance {
+    const { core } = this.#port.node;
+    const ahead = this.#awaitingTarget.get(path) ?? new PausedTarget(core.now());
+    this.#awaitingTarget.set(path, ahead);
+    const addedCount = ahead.takeAddedCount(core.now(), growthReportMs(core.options.commandTimeoutMs));
+    if (addedCount > 0) this.#tellLine({ path, addedCount });
+    return { kind, why, isOfStop, isLeftDown, ahead, whenOver: ahead.wakers.add };
   }
 
   /** Whether posts for this target may still come back, so that later ones must not go to another process yet. */
@@ -201,17 +209,31 @@ export class EventLine implements SessionEvents {
 
   // What the peer says
 
-  hearWaiting({ path, count, hindrance, reason, isOfStop = false }: WaitingMessage): void {
+  hearWaiting({ path, count, hindrance, reason, isOfStop = false, isLeftDown = false }: WaitingMessage): void {
     const why = reason.slice(0, REASON_LENGTH_MAX);
-    const pause = { count, kind: HINDRANCE_KINDS[hindrance] ?? "busy", why, isOfStop };
+    const pause = { count, kind: HINDRANCE_KINDS[hindrance] ?? "busy", why, isOfStop, isLeftDown };
     if (!rules.hearPause(this.state, path, pause)) return this.#end?.overrun(); // EVL3
-    this.#awaitingTarget.get(path)?.wakeSoon(this.#port.node.core.options.clock);
-    this.#awaitingTarget.delete(path);
+    this.#awaitingTarget.get(path)?.wakers.wakeSoon(this.#port.node.core.options.clock);
+    if (count === 0) this.#awaitingTarget.delete(path);
   }
 
-  hearLine({ isRelay, isLeaving, takenNumber }: LineMessage): void {
+  hearLine({ isRelay, isLeaving, takenNumber, path = "", addedCount = 0, trend = TREND.none }: LineMessage): void {
     this.state.isPeerRelay ||= isRelay;
     if (isLeaving) this.peerLeaves(takenNumber);
+    const kept = this.state.kept.get(path);
+    if (kept !== undefined) kept.addedCount += addedCount;
+    if (trend !== TREND.none) this.#hearPeriodEnd(path, { hasShrunk: trend === TREND.shrunk });
+  }
+
+  /** LAN4 */
+  #hearPeriodEnd(path: string, { hasShrunk }: Pick<PeriodEnd, "hasShrunk">): void {
+    const { core } = this.#port.node;
+    if (hasShrunk)
+      this.state.sentUntilMs = Math.max(this.state.sentUntilMs, core.now() + core.options.commandTimeoutMs);
+    const target = this.#awaitingTarget.get(path);
+    if (target === undefined) return;
+    target.latestEnd = { atMs: core.now(), hasShrunk };
+    target.wakers.wakeSoon(core.options.clock);
   }
 
   /** Keeps a post that the peer gives back until it has given back all (ELN1). */
@@ -227,6 +249,7 @@ export class EventLine implements SessionEvents {
     this.#isPeerLeaving = true;
     const untaken = this.#settle(Infinity).filter(({ number }) => number > takenNumber);
     rules.forgetPauses(this.state);
+    if (this.direction === "down") for (const { post } of untaken) noteCameBack(this.#end as ChildLink, post);
     this.#putBack(untaken.map(({ post }) => post));
     this.#wakeAll();
   }
@@ -245,7 +268,8 @@ export class EventLine implements SessionEvents {
 
   #wakeAll(): void {
     const { clock } = this.#port.node.core.options;
-    for (const wakers of [this.#awaitingAck, ...this.#awaitingTarget.values()]) wakers.wakeSoon(clock);
+    this.#awaitingAck.wakeSoon(clock);
+    for (const { wakers } of this.#awaitingTarget.values()) wakers.wakeSoon(clock);
     this.#awaitingTarget.clear();
   }
 
@@ -265,9 +289,16 @@ export class EventLine implements SessionEvents {
   }
 
   /** EVL2 */
-  tellHindered(target: string, { kind, why, isOfStop = false }: Hindrance): void {
-    const pause = rules.pauseToTell(this.state, target, { kind, why, isOfStop });
+  tellHindered(target: string, { kind, why, isOfStop = false, isLeftDown = false }: Hindrance): void {
+    const pause = rules.pauseToTell(this.state, target, { kind, why, isOfStop, isLeftDown });
     if (pause !== null) this.#tellPause(target, pause);
+  }
+
+  /** LAN4 */
+  tellPeriodEnd(path: string, { hasShrunk }: PeriodEnd): void {
+    const { core } = this.#port.node;
+    if (hasShrunk) this.#takenUntilMs = Math.max(this.#takenUntilMs, core.now() + core.options.commandTimeoutMs);
+    this.#tellLine({ path, trend: hasShrunk ? TREND.shrunk : TREND.notShrunk });
   }
 
   release(target: string, size: rules.Size): void {
@@ -275,9 +306,9 @@ export class EventLine implements SessionEvents {
       this.#tellPause(target, { count: 0, kind: "busy", why: "", isOfStop: false });
   }
 
-  #tellPause(path: string, { count, kind, why, isOfStop }: rules.Pause): void {
+  #tellPause(path: string, { count, kind, why, isOfStop, isLeftDown = false }: rules.Pause): void {
     const reason = why.slice(0, REASON_LENGTH_MAX).toWellFormed();
-    const fields = { seq: 0, path, count, hindrance: HINDRANCE_KINDS.indexOf(kind), reason, isOfStop };
+    const fields = { seq: 0, path, count, hindrance: HINDRANCE_KINDS.indexOf(kind), reason, isOfStop, isLeftDown };
     this.#channel?.send({ kind: this.direction === "down" ? "command.waiting" : "status.waiting", ...fields });
   }
 
@@ -303,9 +334,9 @@ export class EventLine implements SessionEvents {
     this.leave();
   }
 
-  #tellLine({ isRelay = false, isLeaving = false }): void {
+  #tellLine({ isRelay = false, isLeaving = false, path = "", addedCount = 0, trend = TREND.none }): void {
     this.#hasToldRelay ||= isRelay;
-    const fields = { seq: 0, isRelay, isLeaving, takenNumber: this.state.takenNumber };
+    const fields = { seq: 0, isRelay, isLeaving, takenNumber: this.state.takenNumber, path, addedCount, trend };
     this.#channel?.send({ kind: this.direction === "down" ? "command.line" : "status.line", ...fields });
   }
 

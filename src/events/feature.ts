@@ -1,9 +1,11 @@
 /** Lets a node carry events between machines, and tell its machine of its children's runs. */
 import { propertyOf } from "../base/mishaps.js";
+import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { Message } from "../tree/protocol/messages.js";
 import { decodeOrNull } from "../tree/protocol/payloads/payload.js";
 import { DroppedEvents } from "./dropped-events.js";
 import { childRunsOf, type EventsFeature, postKeeper, type PostKeeper } from "./event-node.js";
+import { followQuestions } from "./exited-receivers.js";
 import { isPartOfStop } from "./losses.js";
 import { NodeEvents } from "./node-events.js";
 
@@ -18,7 +20,10 @@ export const EVENTS: EventsFeature = {
     postKeeper.need(node).hear(link, message as Parameters<PostKeeper["hear"]>[1]);
     return true;
   },
-  sessionOpened: (node, end) => postKeeper.of(node)?.opened(end),
+  sessionOpened(node, end) {
+    if (end !== node.uplink) followQuestions(node, end as ChildLink);
+    postKeeper.of(node)?.opened(end);
+  },
   lastWait: (node) => postKeeper.of(node)?.lastWait(),
   flush: (node) => postKeeper.of(node)?.flush(),
   farewell: (node) => postKeeper.of(node)?.leave(),

@@ -7,14 +7,17 @@
  * LAN2. A post waits until its `untilMs`, and is never tried afterwards.
  * LAN3. Posts that are added while a lane is being emptied wait for the next event-loop iteration, so that a machine
  *       which keeps sending itself events lets timers run.
+ * LAN4. Time in which the backlog shrinks is added to each `untilMs` (`machines/events/trend.ts`). A question is an
+ *       exception, because it ends with its ask.
  */
+import { type PeriodEnd, Trend } from "../../machines/events/trend.js";
 import { type Backlog, delaysStop, eventsMaxOf, hasThreadRoom, whyFull } from "../../machines/events/waiting.js";
 import { exponentialDelayMs } from "../../machines/state/exponential-delay.js";
 import { runDetached } from "../base/async-context.js";
 import { textOf } from "../base/mishaps.js";
 import type { Clock } from "../base/time/clock.js";
 import { pacerOf } from "../base/time/pacer.js";
-import { hasReplies, type Hindrance, type Post } from "../tree/protocol/post.js";
+import { type BacklogAhead, hasReplies, type Hindrance, isQuestion, type Post } from "../tree/protocol/post.js";
 import { dropPosts, reportLoss } from "./losses.js";
 import { Wakers } from "./wakers.js";
 import type { NodeParts } from "../tree/node/node-parts.js";
@@ -33,6 +36,8 @@ export interface LanePort<Item extends Post> {
   /** The post has left the lane, in whatever way. */
   finished(post: Item): void;
   hindered?(lane: Lane<Item>, hindrance: Hindrance): void;
+  /** LAN4 */
+  periodEnded?(lane: Lane<Item>, end: PeriodEnd): void;
   /** Calls `lane.run` at the end of this event-loop iteration. */
   schedule(lane: Lane<Item>): void;
   /** The lane is not used again. */
@@ -49,7 +54,7 @@ export function threadOf(clock: Clock): { bytes: number } {
   return thread;
 }
 
-export class Lane<Item extends Post = Post> implements Backlog {
+export class Lane<Item extends Post = Post> implements Backlog, BacklogAhead {
   readonly key: string;
   /** Without the post that is being tried. */
   readonly posts: Item[] = [];
@@ -76,6 +81,22 @@ export class Lane<Item extends Post = Post> implements Backlog {
     return this.#thread.bytes;
   }
 
+  get latestEnd(): PeriodEnd | null {
+    return this.#waiting?.trend.latestEnd ?? null;
+  }
+
+  /** Call it for new events, also if they find no room (LAN4). */
+  noteAdded(count: number): void {
+    this.#waiting?.trend.noteAdded(count, this.#port.node.core.now());
+  }
+
+  /** Takes the number of events that another process has added behind this lane so far. */
+  noteAddedBehind(total: number): void {
+    if (this.#waiting === null) return;
+    this.noteAdded(Math.max(0, total - this.#waiting.behindCount));
+    this.#waiting.behindCount = total;
+  }
+
   /** Whether a stopping node waits for these posts. */
   get delaysStop(): boolean {
     if (this.hindrance === null || this.#waiting === null) return this.posts.length > 0;
@@ -87,7 +108,8 @@ export class Lane<Item extends Post = Post> implements Backlog {
   hindranceFor(post: Post): Hindrance | undefined {
     if (this.hindrance?.isOfStop === true && hasReplies(post) && !this.posts.some(hasReplies)) return undefined;
     const { kind = "busy", why = "earlier events still wait", isOfStop = false } = this.hindrance ?? {};
-    return { kind, why, isOfStop, whenOver: (this.#behind ??= new Wakers()).add };
+    const isLeftDown = this.hindrance?.isLeftDown === true;
+    return { kind, why, isOfStop, isLeftDown, ahead: this, whenOver: (this.#behind ??= new Wakers()).add };
   }
 
   push(post: Item): void {
@@ -158,12 +180,40 @@ export class Lane<Item extends Post = Post> implements Backlog {
     if (hindrance === undefined) {
       this.grow(-count, -bytes);
       this.#port.finished(post);
+      if (post.whyDropped === "") this.#noteTaken(count);
       return undefined;
     }
     this.posts.unshift(post);
     this.grow(post.count - count, post.bytes - bytes);
-    if (post.count < count) this.hindrance = null;
+    if (post.count === count) return hindrance;
+    this.hindrance = null;
+    this.#noteTaken(count - post.count);
     return hindrance;
+  }
+
+  #noteTaken(count: number): void {
+    if (this.#waiting === null) return;
+    const { trend } = this.#waiting;
+    const end = trend.noteTaken(count, this.#port.node.core.now());
+    if (end !== null) this.#endPeriod(trend, end);
+  }
+
+  /** LAN4 */
+  #endPeriod(trend: Trend, end: PeriodEnd): void {
+    const gainedMs = trend.endPeriod(end);
+    const { core } = this.#port.node;
+    const latestMs = core.now() + core.options.commandTimeoutMs;
+    for (const post of this.posts)
+      if (!isQuestion(post) && post.untilMs < latestMs) post.untilMs = Math.min(post.untilMs + gainedMs, latestMs);
+    this.#port.periodEnded?.(this, end);
+  }
+
+  /** LAN4 */
+  #followBacklogAhead({ trend }: Waiting, { ahead }: Hindrance): void {
+    const addedCount = trend.takeAddedCount();
+    ahead?.noteAdded(addedCount);
+    const end = ahead?.latestEnd ?? null;
+    if (end !== null && trend.isNews(end)) this.#endPeriod(trend, end);
   }
 
   /** A fault in one post must not leave its lane standing for ever. */
@@ -187,7 +237,9 @@ export class Lane<Item extends Post = Post> implements Backlog {
     if (hindrance === HELD) return;
     if (core.isOver) this.#drop(this.take(Infinity), hindrance.why);
     if (hindrance.isOfStop === true) this.#passReplies();
+    if (hindrance.isLeftDown === true) this.#dropQuestions(hindrance.why);
     if (hindrance.kind !== "busy") this.#shrink();
+    this.#followBacklogAhead(waiting, hindrance);
     if (this.posts.length === 0) return this.#end();
     this.#port.hindered?.(this, hindrance);
     // A timer also ends the waits of LAN2, and sees what no callback reports.
@@ -212,6 +264,14 @@ export class Lane<Item extends Post = Post> implements Backlog {
     }
   }
 
+  #dropQuestions(why: string): void {
+    const questions = this.posts.filter(isQuestion);
+    if (questions.length === 0) return;
+    const others = this.posts.splice(0).filter((post) => !isQuestion(post));
+    for (const post of others) this.posts.push(post);
+    this.#drop(this.#countOff(questions), why);
+  }
+
   #newWaiting(): Waiting {
     const { core } = this.#port.node;
     const wake = (): void => {
@@ -227,7 +287,8 @@ export class Lane<Item extends Post = Post> implements Backlog {
       if (core.isLeaving || core.isOver || pacer.takeTurn()) wake();
       else pacer.enqueue(wake);
     };
-    const waiting: Waiting = { sinceMs: 0, tries: 0, wake, retry, cancel: null };
+    const trend = new Trend(core.options.commandTimeoutMs, core.now());
+    const waiting: Waiting = { sinceMs: 0, tries: 0, trend, behindCount: 0, wake, retry, cancel: null };
     return waiting;
   }
 
@@ -281,6 +342,9 @@ interface Waiting {
   /** Since when the lane has met this kind of hindrance, without any progress. */
   sinceMs: number;
   tries: number;
+  readonly trend: Trend;
+  /** The latest argument of `noteAddedBehind`. */
+  behindCount: number;
   readonly wake: () => void;
   readonly retry: () => void;
   /** Null unless the lane waits for `wake` or `retry`. */

@@ -3,13 +3,13 @@
  *
  * EVD1. The sender logs them. A node that drops the events of another thread sends it a _notice_, a post for no machine.
  * EVD2. A notice that cannot be delivered is logged where it ends. So are the drops of a node that is stopping.
- * EVD3. A dropped question is refused too. A dropped reply is not logged: its asker has ended, or gets a timeout.
+ * EVD3. A dropped question is refused too. A dropped reply is not logged: its asker has ended, or gets a refusal in its place.
  */
 import { propertyOf, textOf } from "../base/mishaps.js";
-import { DROPPED, MISSED, QUESTION } from "../tree/protocol/machine-events.js";
+import { DROPPED, MISSED } from "../tree/protocol/machine-events.js";
 import { pathBelow, splitTarget } from "../tree/protocol/path.js";
-import { hasReplies, type Loss, Post } from "../tree/protocol/post.js";
-import { refuseQuestion } from "./refusals.js";
+import { hasReplies, isQuestion, type Loss, Post } from "../tree/protocol/post.js";
+import { refuseAnswers, refuseQuestion } from "./refusals.js";
 import type { NodeParts } from "../tree/node/node-parts.js";
 import { lossLog, postKeeper } from "./event-node.js";
 
@@ -47,8 +47,11 @@ export function dropPosts(node: NodeParts, posts: readonly Post[], cause: Cause)
       logNotice(node, post, cause.isUnknown); // EVD2
       continue;
     }
-    if (hasReplies(post)) continue; // EVD3
-    if (post.meta?.[QUESTION] !== undefined) refuseQuestion(node, post.first, cause.why);
+    if (hasReplies(post)) {
+      if (cause.isUnknown !== true) refuseAnswers(node, post, cause.why); // EVD3
+      continue;
+    }
+    if (isQuestion(post)) refuseQuestion(node, post.first, cause.why);
     count += post.count;
     const next = posts[at + 1];
     if (next?.from === post.from && next.path === post.path && !isNotice(next) && !hasReplies(next)) continue;

@@ -9,12 +9,14 @@
  *       the parent. The posts between two machines that end with the node are a part of its memory, and are dropped.
  */
 import { keep, lastPostsMax, type Size } from "../../machines/events/line.js";
-import { whyFull } from "../../machines/events/waiting.js";
+import type { PeriodEnd } from "../../machines/events/trend.js";
+import { hasRoomForRefusal, whyFull } from "../../machines/events/waiting.js";
 import { runDetached } from "../base/async-context.js";
 import { ALIAS, MACHINE_SEND, MISSED } from "../tree/protocol/machine-events.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../tree/protocol/messages.js";
 import { isWithin, pathBelow, splitTarget } from "../tree/protocol/path.js";
 import { hasReplies, type Hindrance, Post, POST_EVENTS_MAX } from "../tree/protocol/post.js";
+import { isRefusal } from "../tree/protocol/reply.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { LineEnd } from "../tree/node/core/line-end.js";
 import { addServiceToCore } from "../tree/node/core/services.js";
@@ -23,6 +25,7 @@ import { isConfinedChild } from "../confinement/confinement.js";
 import { lossLog, type PostKeeper } from "./event-node.js";
 import { AliasedEvents, replicaOf } from "./aliased-events.js";
 import { EventLine, type EventLinePort } from "./event-line.js";
+import { noteCameBack } from "./exited-receivers.js";
 import { Lane, type LanePort } from "./lane.js";
 import { dropPosts, isNotice, logNotice } from "./losses.js";
 import { admit, awaitDocument, type Passage, passOn, route, sendDocument } from "./route.js";
@@ -156,7 +159,9 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     if (node.takesNothingMore) return line.refuse();
     const isConfined = isConfinedChild(core, link);
     if (isConfined) post.untilMs = Math.min(post.untilMs, core.now() + core.options.commandTimeoutMs);
+    line.state.isPeerConfined = isConfined;
     if (!line.takes(message, post)) return;
+    if (link !== null) noteCameBack(link, post);
     // It may name any sender, who would get the notice.
     if (isConfined && message.isReturned) post.log = lossLog.need(node);
     if (message.input.length === 0)
@@ -190,6 +195,7 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     post.pack();
     const { path, count, bytes } = post;
     const lane = known ?? this.laneOf(post) ?? new Lane(this, keyOf(post));
+    lane.noteAdded(count);
     const why = whyFull(lane) ?? (keep(arrival.line.state, path, post) ? null : "too many events wait on its way");
     if (why !== null) {
       arrival.release?.();
@@ -227,7 +233,7 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
   send(post: Post): void {
     const lane = this.laneOf(post) ?? this.#open(post);
     const why = whyFull(lane);
-    if (why === null) lane.push(post);
+    if (why === null || (hasReplies(post) && isRefusal(post.first) && hasRoomForRefusal(lane))) lane.push(post);
     else dropPosts(this.node, [post], { why });
   }
 
@@ -273,9 +279,16 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     arrival.line.release(arrival.path, arrival);
   }
 
-  hindered({ posts }: Lane, hindrance: Hindrance): void {
+  hindered(lane: Lane, hindrance: Hindrance): void {
+    const arrival = this.#arrivals.get(lane.posts.at(-1) as Post);
+    if (arrival === undefined) return;
+    arrival.line.tellHindered(arrival.path, hindrance);
+    lane.noteAddedBehind(arrival.line.state.kept.get(arrival.path)?.addedCount ?? 0);
+  }
+
+  periodEnded({ posts }: Lane, end: PeriodEnd): void {
     const arrival = this.#arrivals.get(posts.at(-1) as Post);
-    arrival?.line.tellHindered(arrival.path, hindrance);
+    arrival?.line.tellPeriodEnd(arrival.path, end);
   }
 
   schedule(lane: Lane): void {

@@ -11,10 +11,10 @@
  */
 import { rememberLatest } from "../base/remember-latest.js";
 import { CLIENTS_ID, isAmongClients } from "../tree/protocol/client-path.js";
-import { ALIAS, MACHINE_SEND, MISSED, QUESTION } from "../tree/protocol/machine-events.js";
+import { ALIAS, MACHINE_SEND, MISSED } from "../tree/protocol/machine-events.js";
 import type { EventMessage } from "../tree/protocol/messages.js";
 import { isWithin, lastToken } from "../tree/protocol/path.js";
-import { hasReplies, type Hindrance, type Post } from "../tree/protocol/post.js";
+import { hasReplies, type Hindrance, isQuestion, type Post } from "../tree/protocol/post.js";
 import { noChild } from "../tree/calls/call.js";
 import type { Channel } from "../tree/session/channel.js";
 import { nodesWithBoot } from "../tree/transport/thread-nodes.js";
@@ -28,7 +28,9 @@ import { confineEvents, isConfinedChild } from "../confinement/confinement.js";
 import { childRunsOf, type PoolNode, postKeeper } from "./event-node.js";
 import { returnsToReplica } from "./aliased-events.js";
 import { OutgoingEvents } from "./event-message.js";
+import { noteQuestionSent } from "./exited-receivers.js";
 import { dropPosts, isNotice, logNotice } from "./losses.js";
+import { isLeftDown } from "./left-down.js";
 import { takeReplies } from "./replies.js";
 import type { NodeParts } from "../tree/node/node-parts.js";
 import { clientDesk } from "../clients/feature.js";
@@ -251,10 +253,11 @@ function toMember(pool: PoolNode, post: Post): Hindrance | undefined {
 
 /** Hands a post to a child, or with a null `link` to the parent. */
 function hop(node: NodeParts, end: ChildLink | Uplink, link: ChildLink | null, post: Post): Hindrance | undefined {
-  const isQuestion = post.meta?.[QUESTION] !== undefined;
-  if (isQuestion) link?.noteQuestion();
+  if (link === null || !isQuestion(post)) return tryHop(node, end, link, post);
+  link.noteQuestion();
   const hindrance = tryHop(node, end, link, post);
-  if (isQuestion && hindrance !== undefined) link?.noteReplies(1);
+  if (hindrance === undefined) noteQuestionSent(link, post);
+  else link.noteReplies(1);
   return hindrance;
 }
 
@@ -333,10 +336,18 @@ function awaitSession(node: NodeParts, end: LineEnd, link: ChildLink | null): Hi
   const { isLeaving } = node.core;
   const whenOver = postKeeper.need(node).whenOpened(end.peerPath);
   if (link === null) return { kind: "silent", why: end.absence, whenOver };
+  if (staysDown(node, link))
+    return { kind: "absent", why: `it has ended and is not restarted (${link.absence})`, isLeftDown: true, whenOver };
   const isComing = !isLeaving && (link.isAwaited || link.state === "opening");
   const hasLeftSince = isLeaving && link.state === "left" && node.ending.departure.hadBegunAt(link.lastHeardAtMs);
   const isOfStop = hasLeftSince || (isLeaving && link.isAwaited);
   return { kind: isComing ? "busy" : "absent", why: link.absence, isOfStop, whenOver };
+}
+
+/** A singleton may go on in another replica, and a node that stops has a successor with children of its own. */
+function staysDown(node: NodeParts, link: ChildLink): boolean {
+  if (link.isOpen || link.isAwaited || node.core.isLeaving || node.owned.isSingleton(link.id)) return false;
+  return node.owned.has(link.id) ? isLeftDown(node, link.id) : link.hasFinished;
 }
 
 function awaitTurn({ core }: NodeParts): Hindrance {

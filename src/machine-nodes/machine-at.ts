@@ -141,7 +141,7 @@ async function send(endpoint: Endpoint, path: string, event: unknown, options?: 
 async function ask(endpoint: Endpoint, path: string, event: unknown, options: WaitOptions): Promise<unknown> {
   known("options", record("options", options), ["timeoutMs", "signal"]);
   return await askFrom(runtimeOf(endpoint).core, { ...options, receiver: path, event }, (question, signal) =>
-    send(endpoint, path, question, { ...options, signal, meta: QUESTION_HEADERS, onOverload: "wait" }),
+    send(endpoint, path, question, { ...options, signal, meta: QUESTION_HEADERS }),
   );
 }
 

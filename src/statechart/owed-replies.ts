@@ -5,7 +5,7 @@ import { refusalOfIgnored, refusalTo, type Reply, replyToOf } from "../tree/prot
 import { machineNameOf, type Sender } from "./steps/step-marks.js";
 
 /** A machine may never reply. The askers of older questions then wait for their timeouts. */
-const OWED_MAX = 10_000;
+export const OWED_MAX = 10_000;
 
 export class OwedReplies {
   readonly #send: (refusal: Reply) => void;

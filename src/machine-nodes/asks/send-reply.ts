@@ -16,7 +16,7 @@ import { lossLog } from "../../events/event-node.js";
 /** A `replyTo` comes from a caller, so a wrong one sends nothing and crashes nothing. */
 export function sendReply(system: object, reply: Reply): void {
   const address = addressOf(reply.to);
-  if (address === null) return;
+  if (address === null) return reportWrongAddress(system, reply.to);
   const { gate, owed } = surroundingsOf(system);
   owed?.delete(reply.to);
   const isToNode = address.actor === undefined;
@@ -28,6 +28,16 @@ export function sendReply(system: object, reply: Reply): void {
   const deliver = (): void => deliverCopy(system, address, copy);
   if (gate === undefined) deliver();
   else gate.pass(deliver, address.path, copy);
+}
+
+/** An empty `replyTo` means that no ask waits. The log does not show a wrong one, which may be any data of the user's. */
+function reportWrongAddress(system: object, to: unknown): void {
+  const { node } = surroundingsOf(system);
+  if (to === null || to === undefined || to === "" || node === undefined) return;
+  const why =
+    "the first argument of reply must be the replyTo of an ask's event; to answer a node by its path, use sendToNode";
+  const loss = { target: "an unknown asker", type: "a reply", count: 1, why, sender: actorNameOf(system) };
+  lossLog.need(runtimeOf(node as Endpoint)).note(loss);
 }
 
 function deliverCopy(system: object, { path, actor }: ReplyAddress, reply: Reply): void {

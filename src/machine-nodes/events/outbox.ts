@@ -3,7 +3,7 @@
  * has one outbox for its own machine, and one for all its live and durable actors.
  *
  * MOB1. Each target has one lane, so no event overtakes another.
- * MOB3. An event waits up to `commandTimeoutMs` for a target that the tree knows or expects, and not at all for another.
+ * MOB3. An event waits `commandTimeoutMs` (LAN4) for a target that the tree knows or expects, and not at all for another.
  * MOB4. Sending never throws into the machine. What is dropped is logged.
  * MOB5. A stop waits for a target that takes events, for a second for one that does not answer, and not for an absent one.
  *       The node then hands the rest to a neighbour.
@@ -13,7 +13,7 @@
  *       when its ask ends, and expire with that ask in any process.
  */
 import type { AnyEventObject } from "xstate";
-import { whyFull } from "../../../machines/events/waiting.js";
+import { hasRoomForRefusal, whyFull } from "../../../machines/events/waiting.js";
 import { runDetached } from "../../base/async-context.js";
 import { WrongStateError } from "../../base/errors.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
@@ -36,7 +36,7 @@ import type { Addressee, Waiters } from "../listed/addressee.js";
 import { measuredCopyOf } from "./event-copy.js";
 import type { HeldPost, MachineProbe } from "../machine-probes.js";
 import type { Projections } from "../projections.js";
-import { addressOf, isReply, unsendable } from "../../tree/protocol/reply.js";
+import { addressOf, isAnswer, isRefusal, isReply, unsendable } from "../../tree/protocol/reply.js";
 import { openAsksOf } from "../../events/open-asks.js";
 import { refuseQuestion } from "../../events/refusals.js";
 import { lossLog, postKeeper } from "../../events/event-node.js";
@@ -198,7 +198,7 @@ export class Outbox implements LanePort<OwnPost> {
     } catch (error) {
       userCodeObserver.getStore()?.failed(`the machine at ${this.#core.path} cannot send an event`, error);
       this.#lose(textOf(target ?? this.#parentPath), event, actor, textOf(error)); // MOB4
-      if (isReply(event) && event.refusal === undefined) this.post(target, unsendable(event, error), actor);
+      if (isAnswer(event)) this.post(target, unsendable(event, error), actor);
     }
   }
 
@@ -237,8 +237,13 @@ export class Outbox implements LanePort<OwnPost> {
     if (problem !== null) throw new TypeError(problem);
     const copy = measuredCopyOf(given, core);
     const lane = this.#lanes.get(path) ?? this.#open(path);
+    lane.noteAdded(1);
     const why = whyFull(lane);
-    if (why !== null) return this.#lose(path, given, name, why);
+    if (why !== null && !(isRefusal(given) && hasRoomForRefusal(lane))) {
+      this.#lose(path, given, name, why);
+      if (isAnswer(given)) this.post(path, unsendable(given, why), name);
+      return;
+    }
     const roomBytes = core.maxBodyBytes() / 2;
     const actor = this.#options.isForActors === true ? (fittingClaim(name, roomBytes - copy.bytes) ?? null) : undefined;
     const bytes = copy.bytes + claimBytesOf(actor ?? undefined);

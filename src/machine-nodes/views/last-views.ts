@@ -5,6 +5,7 @@ import type { MachineView } from "../../statechart/view.js";
 import type { StartableNode } from "../../tree/supervision/in-process.js";
 import type { ChildLink } from "../../tree/node/children/child-link.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { isLeftDown } from "../../events/left-down.js";
 import { historyOf } from "./history.js";
 import type { FollowAnswer } from "./operations.js";
 import type { NodeParts } from "../../tree/node/node-parts.js";
@@ -32,11 +33,8 @@ export function keepLastView(parent: NodeParts, link: ChildLink, child: Startabl
   child.ended.then(keep).catch(() => {});
 }
 
-export function answerForAbsent({ owned, coordinator }: NodeParts, link: ChildLink): FollowAnswer {
-  const child = owned.has(link.id) ? owned.supervision.machine.get(link.id) : undefined;
-  const isLeftDown = child?.state === "stopped" && child.terminated;
-  // While the parent itself starts or recovers, a stopped child may only be waiting for its turn.
-  const isGone = isLeftDown && child.generation > 0 && coordinator.isAvailable;
+export function answerForAbsent(parent: NodeParts, link: ChildLink): FollowAnswer {
+  const isGone = isLeftDown(parent, link.id);
   const kept = isGone ? lastViews.get(link) : undefined;
   const views = kept === undefined ? [] : [decodePayload(kept, "view") as MachineView];
   return { boot: "", after: 0, views, absence: { why: sendableText(link.absence), isGone } };

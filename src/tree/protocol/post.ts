@@ -1,9 +1,10 @@
 /** A _post_ is some events of one machine for one other, on their way. `node/events/route.ts` moves it. */
 import { propertyOf, textOf } from "../../base/mishaps.js";
-import { ALIAS, DROPPED, MISSED, REPLIES } from "./machine-events.js";
+import { ALIAS, DROPPED, MISSED, QUESTION, REPLIES } from "./machine-events.js";
 import type { EventMessage, Message, Meta, UnknownMessage } from "./messages.js";
 import { parentPath, rootOf } from "./path.js";
 import { decodeOrNull, encodePayload, UNDEFINED_PAYLOAD } from "./payloads/payload.js";
+import type { PeriodEnd } from "../../../machines/events/trend.js";
 import type { HindranceKind } from "../../../machines/node/hindrance.js";
 
 export const POST_EVENTS_MAX = 256;
@@ -20,8 +21,19 @@ export interface Hindrance {
   readonly isOfStop?: boolean;
   /** The target's schema is checking the oldest event. */
   readonly isOfSchema?: boolean;
+  /** The target has ended, and is not restarted unless its user says so. Only questions stop waiting for it. */
+  readonly isLeftDown?: boolean;
+  /** Set if earlier events for the target wait in another lane, which may be in another process. */
+  readonly ahead?: BacklogAhead;
   /** Calls back when a new try may succeed. It may return a function that cancels this. */
   readonly whenOver?: (wake: () => void) => (() => void) | void;
+}
+
+/** The front of a backlog, which alone sees how fast the target takes events (`machines/events/trend.ts`). */
+export interface BacklogAhead {
+  readonly latestEnd: PeriodEnd | null;
+  /** So many events were added behind the front. */
+  noteAdded(count: number): void;
 }
 
 /** Events that did not reach their target, or may not have. */
@@ -230,6 +242,10 @@ export function isEvents(message: Message | UnknownMessage): message is EventMes
 export function hasReplies({ meta }: Post): boolean {
   if (meta === null || meta[REPLIES] === undefined) return false;
   return meta[DROPPED] === undefined && meta[ALIAS] === undefined && meta[MISSED] === undefined;
+}
+
+export function isQuestion({ meta }: Post): boolean {
+  return meta !== null && meta[QUESTION] !== undefined;
 }
 
 export function typeOf(event: unknown): string {

@@ -8,7 +8,8 @@
  * A node that drops a post with the header `ft-ask` sends a refusal. Replies travel in posts with `ft-reply`, in order
  * with their sender's other posts for that path. No node forbids such a post, unless it also has `ft-dropped`,
  * `ft-alias` or `ft-missed`. A node takes it also while it stops or drains, and the root passes it on to a client. A
- * reply that no ask waits for, or that cannot be delivered, is dropped without a notice.
+ * reply that no ask waits for, or that cannot be delivered, is dropped without a notice. A node that drops an answer
+ * sends a refusal in its place.
  *
  * A reply for a durable actor is an item of that kind's `send`, or a message between actors. A node that does not send
  * to actors itself posts it to the root, which makes that call.
@@ -85,6 +86,14 @@ export function withReplyToOf<Event extends object>(question: unknown, output: E
 
 export function isReply(event: unknown): event is Reply {
   return propertyOf(event, "type") === REPLY && typeof propertyOf(event, "to") === "string";
+}
+
+export function isAnswer(event: unknown): event is Reply {
+  return isReply(event) && event.refusal === undefined;
+}
+
+export function isRefusal(event: unknown): event is Reply {
+  return isReply(event) && event.refusal !== undefined;
 }
 
 export function refusalTo(to: string, code: RefusalCode, why: string): Reply {

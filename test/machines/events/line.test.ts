@@ -41,11 +41,12 @@ it("lets a peer finish its window after a pause, but not go on for ever", () => 
   expect(rules.judgeArrival(line, { number, path: "b" }, MIB)).toBe("take");
 });
 
-it("keeps at most 64 MiB for one peer, whatever the targets", () => {
-  const line = rules.createLine();
+it("keeps at most 64 MiB for a confined peer, whatever the targets", () => {
+  const line = { ...rules.createLine(), isPeerConfined: true };
   let count = 0;
   while (rules.keep(line, `t${count}`, { count: 1, bytes: MIB })) count++;
   expect(count).toBe(64);
+  expect(rules.keep({ ...line, isPeerConfined: false }, "next", { count: 1, bytes: MIB })).toBe(true);
 });
 
 it("suspects further losses only at a relay that could still hold an event", () => {

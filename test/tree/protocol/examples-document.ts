@@ -67,7 +67,15 @@ export function toFrame(json: string): KnownFrame {
 }
 
 /** What an optional field that an example leaves out stands for. */
-const EMPTY: Partial<Record<FieldType, unknown>> = { bool: false, uint: 0, id: "", text: "", origin: null, epoch: [] };
+const EMPTY: Partial<Record<FieldType, unknown>> = {
+  bool: false,
+  uint: 0,
+  id: "",
+  text: "",
+  target: "",
+  origin: null,
+  epoch: [],
+};
 
 function withBytes(message: Message): Message {
   const record = message as unknown as Record<string, string>;
