@@ -112,7 +112,8 @@ describe.each(sampledPairsOf(KINDS))("$from asks $to", (kinds) => {
       await tell({ type: "echo", replyTo: forged });
     await tell({ type: "release", answer: "real" });
     await scene.world.run(40_000);
-    expect([got, scene.warnings, await scene.deadLetters()]).toEqual([["real"], [], []]);
+    const warnings = [{ event: "machine.dropped", type: "a reply" }];
+    expect([got, scene.warnings, await scene.deadLetters()]).toMatchObject([["real"], warnings, []]);
   });
 
   it("fails if the receiver does not exist", async () => {

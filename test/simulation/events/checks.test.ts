@@ -97,6 +97,7 @@ test.each<[string, Story]>([
       .restarts("net.a", "stopped", 5)
       .logs(1, { level: "info", atMs: 5 }),
   ],
+  ["a batch that is worked off slowly", sent().sends(1).applies(0, 20_000).applies(1, 40_000)],
 ])("the checker accepts %s", (_, { truth }) => {
   expect(violationsOf(truth)).toEqual([]);
 });
@@ -137,6 +138,11 @@ test.each<[string, string, Story]>([
     "stop-loses-nothing",
     "a loss at a sender's stop on a slow line",
     sent().suffers("slowLine", "", 0, 9_000).restarts("net.a", "stopped", 1_000).logs(1),
+  ],
+  [
+    "bounded-wait",
+    "a late event of a growing backlog",
+    sent().sends(1).sends(19_000).sends(19_001).applies(0, 20_000).applies(1, 40_000),
   ],
   ["bounded-wait", "a late event", sent().applies(0, 32_000)],
   ["bounded-wait", "an old event after a long stall", sent().suffers("stall", "net.b", 0, 45_000).applies(0, 45_000)],

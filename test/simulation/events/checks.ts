@@ -1,4 +1,5 @@
 /** Holds the truth of a run against the rules. */
+import { Batches } from "./batches.js";
 import { logViolations } from "./log-checks.js";
 import { type Loss, violationBy } from "./losses.js";
 import { type Route, Routes } from "./routes.js";
@@ -50,13 +51,15 @@ function mayHaveGivenBack({ place, end, leavingMs, endMs }: Life, event: SentEve
   return place === event.target && end === "stopped" && event.atMs <= endMs && leavingMs <= appliedMs;
 }
 
-function* lateEvents({ sent, applications, commandTimeoutMs }: Truth, routes: Routes): Iterable<Violation> {
+function* lateEvents(truth: Truth, routes: Routes): Iterable<Violation> {
+  const { sent, applications, commandTimeoutMs } = truth;
+  const batches = new Batches(truth);
   for (const { id, atMs } of applications) {
     const event = sent[id] as SentEvent;
     const route = routes.of(event);
     const ageMs = Math.round(atMs - event.atMs);
     const ageMaxMs = commandTimeoutMs + route.hops * HOP_MARGIN_MS + unnoticedMsOf(route, event.atMs, atMs);
-    if (ageMs > ageMaxMs)
+    if (ageMs > ageMaxMs && ageMs > ageMaxMs + batches.shrinkingMsOf(event, atMs))
       yield { rule: "bounded-wait", atMs, what: `${describeEvent(event)}, is applied after ${ageMs} ms` };
   }
 }

@@ -10,7 +10,7 @@ export type EventRule =
   | "kill-loses-little"
   /** An orderly stop loses nothing that a successor could take, or that the stopping sender's target would acknowledge. */
   | "stop-loses-nothing"
-  /** An event is not applied long after its wait, so no backlog grows for ever. */
+  /** An event is not applied long after its wait, so no backlog grows for ever. Time in which a backlog shrinks is no wait. */
   | "bounded-wait"
   /** The log counts each lost event, or says that its count is a lower bound. */
   | "no-silent-loss"
