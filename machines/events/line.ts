@@ -6,7 +6,8 @@
  *       once, and never to another.
  * EVL2. An end at which posts have to wait tells its peer, and later ones for that target wait there. So a backlog stays in
  *       its sender's process: it fills no relay's heap, and does not die with one.
- * EVL3. A confined peer cannot take the room of the others, which share the bounds of `waiting.ts`. A peer that ignores EVL2 loses its session.
+ * EVL3. A confined peer cannot take the room of the others, which share the bounds of `waiting.ts`. A peer that
+ *       ignores EVL2 loses its session.
  * EVL4. If the peer's process is lost, the end knows what may be lost with it.
  * EVL5. A post that a dead process may have got can go to no successor. So few are sent to a peer that may be dead.
  */

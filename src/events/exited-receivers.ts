@@ -4,7 +4,7 @@
  * such a child, until their replies pass on the way back.
  *
  * EXR1. Only an exit fails an ask. A child that is merely silent may live, and reply later.
- * EXR2. A question is forgotten when it leaves the child again: given back for a successor, or passed on to another machine.
+ * EXR2. A question is forgotten when it leaves the child again: given back for a successor, or passed on.
  */
 import { propertyOf } from "../base/mishaps.js";
 import { rememberLatest } from "../base/remember-latest.js";

@@ -3,7 +3,7 @@
  *
  * EVD1. The sender logs them. A node that drops the events of another thread sends it a _notice_, a post for no machine.
  * EVD2. A notice that cannot be delivered is logged where it ends. So are the drops of a node that is stopping.
- * EVD3. A dropped question is refused too. A dropped reply is not logged: its asker has ended, or gets a refusal in its place.
+ * EVD3. A dropped question is refused too. A dropped reply is not logged: its asker has ended, or gets a refusal.
  */
 import { propertyOf, textOf } from "../base/mishaps.js";
 import { DROPPED, MISSED } from "../tree/protocol/machine-events.js";

@@ -1,6 +1,6 @@
 /** An ask fails at once where a call would, and does not wait for its timeout. */
 import { describe, expect, it } from "vitest";
-import { createMachine } from "xstate";
+import { type AnyEventObject, createMachine } from "xstate";
 import { ask, machineAt, reply, sendToNode } from "../../../src/index.js";
 import { stage } from "../stage.js";
 
@@ -9,7 +9,7 @@ const auction = createMachine({
   states: {
     open: {
       on: {
-        bid: { actions: reply(({ event }) => event["replyTo"], "taken") },
+        bid: { actions: reply(({ event }) => (event as AnyEventObject)["replyTo"], "taken") },
         keep: { actions: () => {} },
         close: "sold",
       },
@@ -96,7 +96,7 @@ it("fails an ask whose answer has expired on its way", async () => {
   let replyTo = "";
   const machine = createMachine({
     on: { read: { actions: ({ event }) => void (replyTo = event["replyTo"]) } },
-    after: { 10_000: { actions: reply(() => replyTo as never, 1 as never) } },
+    after: { 10_000: { actions: reply(() => replyTo as never, 1) } },
   });
   const root = add("shop", { children: [{ id: "scale" }, { id: "clerk", machine: auction }] });
   add("shop.scale", { machine });
@@ -130,7 +130,7 @@ it.each([
   [null, 0],
 ])("logs a reply to %j %i times", async (to, count) => {
   const { add, settled, world, logged } = stage();
-  const root = add("shop", { machine: createMachine({ on: { go: { actions: reply(to as never, 1 as never) } } }) });
+  const root = add("shop", { machine: createMachine({ on: { go: { actions: reply(to as never, 1) } } }) });
   await world.run(1_000);
   await settled(machineAt(root, "shop").send({ type: "go" }));
   expect(logged("machine.dropped")).toHaveLength(count);

@@ -35,34 +35,35 @@ async function hubAndStore(layout: Layout, stepMs: number) {
     const data = new Uint8Array(bytes);
     for (let left = count; left > 0; left--) hub?.send({ type: "row", n: sent++, atMs: world.clock.now(), data });
   };
-  const expectAllStored = (): void => {
-    expect(logged("machine.dropped")).toEqual([]);
-    expect(stored.map(({ n }) => n)).toEqual(Array.from({ length: sent }, (_, n) => n));
-  };
+  /** The counts of rows that are not stored in their turn, and of warnings. */
+  const faults = () => ({
+    missing: sent - stored.filter(({ n }, at) => n === at).length,
+    drops: logged("machine.dropped").length,
+  });
   const oldestMs = (): number => Math.max(...stored.map(({ ageMs }) => ageMs));
-  return { world, send, stored, expectAllStored, oldestMs, logged };
+  return { world, send, stored, faults, oldestMs };
 }
 
 describe.each(Object.keys(TARGETS) as Layout[])("through %s", (layout) => {
   it.each([0, 50_000, 200_000])("delivers a batch of rows of %i bytes, and a trickle behind it", async (bytes) => {
-    const { world, send, expectAllStored } = await hubAndStore(layout, 500);
+    const { world, send, faults } = await hubAndStore(layout, 500);
     send(250, bytes);
     for (let left = 30; left > 0; left--) {
       await world.run(4_000);
       send(1);
     }
     await world.run(40_000);
-    expectAllStored();
+    expect(faults()).toEqual({ missing: 0, drops: 0 });
   });
 
   it("delivers a batch that is sent in parts for ten seconds", async () => {
-    const { world, send, expectAllStored } = await hubAndStore(layout, 500);
+    const { world, send, faults } = await hubAndStore(layout, 500);
     for (let left = 10; left > 0; left--) {
       send(25);
       await world.run(1_000);
     }
     await world.run(130_000);
-    expectAllStored();
+    expect(faults()).toEqual({ missing: 0, drops: 0 });
   });
 
   it.each([
@@ -80,7 +81,7 @@ describe.each(Object.keys(TARGETS) as Layout[])("through %s", (layout) => {
 });
 
 it("delivers a long batch across a deploy of its target", async () => {
-  const { world, send, expectAllStored } = await hubAndStore("two processes", 500);
+  const { world, send, faults } = await hubAndStore("two processes", 500);
   send(300);
   await world.run(50_000);
   const stopped = world.node("hub.store").stop();
@@ -88,7 +89,7 @@ it("delivers a long batch across a deploy of its target", async () => {
   await stopped;
   world.restart("hub.store");
   await world.run(130_000);
-  expectAllStored();
+  expect(faults()).toEqual({ missing: 0, drops: 0 });
 });
 
 it("drops the rest of a batch whose target has gone", async () => {
@@ -108,9 +109,9 @@ it.each([
   { count: 30_000, bytes: 50 },
   { count: 40, bytes: 200_000 },
 ])("delivers $count rows of $bytes bytes on a slow line", async ({ count, bytes }) => {
-  const { world, send, expectAllStored } = await hubAndStore("two processes", 0);
+  const { world, send, faults } = await hubAndStore("two processes", 0);
   world.network.throttle(["hub.store"], 256_000);
   send(count, bytes);
   await world.run(400_000);
-  expectAllStored();
+  expect(faults()).toEqual({ missing: 0, drops: 0 });
 });

@@ -142,7 +142,16 @@ test.each<[string, string, Story]>([
   [
     "bounded-wait",
     "a late event of a growing backlog",
-    sent().sends(1).sends(19_000).sends(19_001).applies(0, 20_000).applies(1, 40_000),
+    sent()
+      .sends(1)
+      .sends(19_000)
+      .sends(19_001)
+      .sends(39_000)
+      .sends(39_001)
+      .suffers("slowReceiver", "net.b", 0, 100_000)
+      .applies(0, 20_000)
+      .applies(1, 40_000)
+      .logs(4),
   ],
   ["bounded-wait", "a late event", sent().applies(0, 32_000)],
   ["bounded-wait", "an old event after a long stall", sent().suffers("stall", "net.b", 0, 45_000).applies(0, 45_000)],
