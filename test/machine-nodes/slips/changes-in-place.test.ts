@@ -29,7 +29,7 @@ describe.each([0, 10_000])("a shared document with %i further bytes", (bytes) =>
     const till = createMachine({ invoke: { src: nodeDocument }, on: { "*": { actions: hear } } } as never);
     const { machine, send } = changing({ prices: { tea: 1, notes: "x".repeat(bytes) } });
     const machineOptions = { document: ({ context }: Pick<Args, "context">) => context["prices"] };
-    const hq = add("hq", { machine, machineOptions, children: [{ id: "a", machine: till }] } as never);
+    const hq = add("hq", { machine, machineOptions, children: [{ id: "a", machine: till }] });
     await world.run(1_000);
     const reprice = (tea: number) => send(hq, ({ prices }: { prices: { tea: number } }) => (prices.tea = tea));
     return { world, heard, reprice };
