@@ -106,6 +106,11 @@ class LiveOutbox {
     void settled.then(() => this.questions.delete(settled));
   }
 
+  /** Counts an event for `kind/id` as in flight, although it is only sent once the root has `answered`, if at all. */
+  expect(target: string, answered: Promise<void>): void {
+    this.#inFlight.add(answered.then(() => this.latest.get(target)));
+  }
+
   /** A new question follows only the answer to the last one, so the events keep their order. */
   #isLive(kind: string): Promise<boolean> {
     const { clock } = this.#node;

@@ -54,6 +54,7 @@ export function post(
   const asLive: LiveWay = {
     loadSender: async () => (await import("./checked-kind.js")).senderByName(kind),
     send: (liveSender) => postToLive(host, own, liveSender, { mayBeDurable }),
+    hold: (answered) => liveOutboxOf(replicaMessengerOf(host)?.node ?? host).expect(`${kind}/${id}`, answered),
   };
   postToDurable(host, { ...own, asLive });
 }

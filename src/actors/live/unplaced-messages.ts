@@ -24,7 +24,7 @@ export class UnplacedMessages {
   readonly #waiting = new Map<UnplacedMessage, AbortController>();
   /** Those that the root has not been asked about. */
   readonly #unasked: UnplacedMessage[] = [];
-  #isAsking = false;
+  #asking: Promise<void> | null = null;
   #sender: LiveSender | null = null;
 
   constructor(node: Endpoint, kind: string) {
@@ -39,7 +39,7 @@ export class UnplacedMessages {
     const { signal, forget } = firstOf(withdrawal.signal, wait.signal ?? withdrawal.signal);
     this.#waiting.set(message, withdrawal);
     this.#unasked.push(message);
-    if (!this.#isAsking) void this.#ask();
+    message.asLive.hold((this.#asking ??= this.#ask()));
     try {
       await message.asDurable({ signal });
     } catch (error) {
@@ -56,25 +56,24 @@ export class UnplacedMessages {
   }
 
   async #ask(): Promise<void> {
-    this.#isAsking = true;
     while (this.#unasked.length > 0) {
       const asked = this.#unasked.splice(0);
       const sender = await this.#findSender(asked[0] as UnplacedMessage).catch(() => null);
       if (sender !== null && this.#isUnknownAsDurable)
         this.#passOn(sender, new Set([...asked, ...this.#unasked.splice(0)]));
     }
-    this.#isAsking = false;
+    this.#asking = null;
   }
 
   /** Resolves with null unless the name is only that of running live actors. */
   async #findSender({ asLive }: UnplacedMessage): Promise<LiveSender | null> {
     const router = routerOf(this.#node, this.#kind);
     const client = clientOf(this.#node);
-    const hosts = await client.read(this.#kind, {}, async () => {
+    const isLive = await client.read(this.#kind, {}, async () => {
       await router.lookUp();
-      return router.isUnknown ? await client.locator.hosts(this.#kind) : [];
+      return router.isUnknown && (await client.locator.hasActors(this.#kind));
     });
-    return hosts.length === 0 ? null : await asLive.loadSender();
+    return isLive ? await asLive.loadSender() : null;
   }
 
   #passOn(sender: LiveSender, recent: ReadonlySet<UnplacedMessage>): void {
