@@ -94,7 +94,7 @@ it.each([{}, { prefetch: 4 }])(
   },
 );
 
-it.each([1, 3])("with %i slots, a queue of handlers whose waits are hidden stalls only once", async (slots) => {
+it.each([2, 3])("with %i slots, a queue of handlers whose waits are hidden stalls only once", async (slots) => {
   const { world, a, b } = await hostedTree();
   const via = (type: string) => async () => await (await tasks(b).create({ type })).result;
   await world.settle(tasks(a).work({ album: via("page"), page: via("thumbnail"), thumbnail: () => 1 }, { slots }));
@@ -105,18 +105,21 @@ it.each([1, 3])("with %i slots, a queue of handlers whose waits are hidden stall
   expect(ended).toBe(30);
 });
 
-it("a worker whose handlers keep ending runs no more than its slots", async () => {
+it.each([
+  ["whose handlers keep ending", 2, 8_000],
+  ["with one slot", 1, 30_000],
+])("a worker %s runs no more than its slots", async (_, slots, workMs) => {
   const { world, a, b } = await hostedTree();
   const count = { running: 0, most: 0 };
   const work = async (): Promise<void> => {
     count.most = Math.max(count.most, (count.running += 1));
-    await new Promise<void>((end) => void a.clock.setTimeout(end, 8_000));
+    await new Promise<void>((end) => void a.clock.setTimeout(end, workMs));
     count.running -= 1;
   };
-  await world.settle(tasks(a).work({ video: work, audio: work }, { slots: 1 }));
+  await world.settle(tasks(a).work({ video: work, audio: work }, { slots }));
   for (const type of ["video", "video", "video", "video", "audio"]) await world.settle(tasks(b).create({ type }));
-  await world.run(60_000);
-  expect(count).toEqual({ running: 0, most: 1 });
+  await world.run(160_000);
+  expect(count).toEqual({ running: 0, most: slots });
 });
 
 it("starts no task that lacks more than a slot", async () => {

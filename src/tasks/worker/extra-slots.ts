@@ -7,6 +7,7 @@
  *
  * EXS1. A worker runs at most one extra of each type, so a queue of waiting handlers never starts all at once.
  * EXS2. After an extra has ended, a short stall is enough for the next one. Otherwise each awaited task would take 10 s.
+ * EXS3. A worker with one slot starts none, because its user may count on running one handler at a time.
  */
 import { type Capabilities, missingLabel } from "../../../machines/tasks/limits/fitting.js";
 import type { Timer } from "../../base/time/clock.js";
@@ -57,7 +58,8 @@ export class ExtraSlots {
   }
 
   changed(): void {
-    if (this.#account.worker.types.length === 1) return;
+    const { types, slots } = this.#account.worker;
+    if (types.length === 1 || slots === 1) return; // EXS3
     const { clock } = this.#board;
     this.#changedAtMs = intervalNow(clock);
     this.#hasChanged = true;
