@@ -158,8 +158,11 @@ describe("a crash", () => {
 
   it("while the machine is created fails the node", async () => {
     const machine = createMachine({});
-    const get = (): never => {
-      throw new Error("no such action");
+    let reads = 0;
+    // The first read is that of the check of the options.
+    const get = (): unknown => {
+      if (++reads > 1) throw new Error("no such action");
+      return () => {};
     };
     Object.defineProperty(machine.implementations.actions, "broken", { get, enumerable: true });
     expect(await crashOf(machine)).toContain(

@@ -4,7 +4,7 @@ import { Relay } from "../../../benchmarks/app/relay.js";
 import { runtimeOf } from "../../../src/node-api/runtime-of.js";
 import { directoryOf } from "../../../src/actors/directory/host-directory.js";
 import { actors, postgresActors } from "../../../src/actors.js";
-import { stores } from "../../../src/coordination/store/store.js";
+import { wholeStore } from "../../../src/coordination/store/store.js";
 import { createNode, memoryLog, memoryTransport } from "../../../src/index.js";
 import { postgresTransport } from "../../../src/postgres.js";
 import { hosting } from "../../../src/services.js";
@@ -71,7 +71,7 @@ it.each([
 it("a survey of an unchanged store reads no other peer", async () => {
   await using node = createNode({ path: "shop", transport: memoryTransport(), ...hosting(memoryLog()) });
   await node.start();
-  const store = stores(node);
+  const store = wholeStore(node);
   const survey = new StoreSurvey(store, node.clock);
   const other = new StoreSurvey(store, node.clock);
   await other.read(peer("other"), 0);
