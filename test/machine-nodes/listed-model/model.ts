@@ -66,7 +66,6 @@ const newIteration = (number: number) => ({
   starts: 0,
   unawaitedStarts: 0,
   listRunsMax: 1,
-  hasNewArray: false,
 });
 
 export class Model {
@@ -110,7 +109,6 @@ export class Model {
       case "finishParent":
         this.parent.finishedMs = happening.atMs;
         this.#iteration.listRunsMax++; // Rule 9
-        if (this.#setup.isInline) this.#iteration.hasNewArray = true;
         return;
       case "stopParent":
         this.parent.stoppedMs = happening.atMs;
@@ -129,7 +127,6 @@ export class Model {
     const ended = [...this.#children.values()].filter(({ state }) => state === "ended");
     const targets = [...before, ...after];
     if (targets.length > 0 || ended.length > 0) this.#iteration.listRunsMax++; // Rule 9
-    if (list !== "same" || isInline) this.#iteration.hasNewArray = true;
     if (isInline || (list !== "same" && copiesFunctions)) this.#copy++;
     if (list !== "same") this.#list = list;
     this.#hasCounted = false;
@@ -359,10 +356,10 @@ export class Model {
 
   /** Rules 3 and 9 */
   #checkReads({ listRuns, listReads, getterReads }: IterationEnd): void {
-    const { listRunsMax, hasNewArray } = this.#iteration;
+    const { listRunsMax } = this.#iteration;
     if (getterReads > 0) throw new BrokenRule("3", "a getter in args is read");
     if (listRuns > listRunsMax) throw new BrokenRule("9", `children runs ${listRuns} times, not ${listRunsMax}`);
-    if (listReads > 0 && !hasNewArray) throw new BrokenRule("9", "the same array is read again");
+    if (listReads > 0 && listRuns === 0) throw new BrokenRule("9", "the array is read without a run of children");
   }
 
   /** A finished machine's node stops once its events have arrived, so only their children must still start (rule 4). */

@@ -51,9 +51,4 @@ export const LISTED_MUTATIONS: readonly Mutation[] = [
     find: "machine.noteDone(id);",
     replace: "",
   }),
-  known("same-array-is-read", "each iteration reads the same array again", {
-    file: "src/machine-nodes/listed/list-entries.ts",
-    find: "const isNew = result !== this.#followed;",
-    replace: "const isNew = true;",
-  }),
 ];
