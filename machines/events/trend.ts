@@ -6,16 +6,12 @@
  * the target takes the next event. A period in which the backlog has shrunk does not count as waiting. The other periods
  * do, so a backlog that grows again and again still expires.
  */
+import type { PeriodEnd } from "../node/hindrance.js";
 
 const PERIODS_PER_WAIT = 4;
 /** A batch from another process arrives in parts. Those that come within this share of a period are no growth. */
 const ARRIVAL_SHARE = 1 / 8;
 const REPORTS_PER_PERIOD = 16;
-
-export interface PeriodEnd {
-  readonly atMs: number;
-  readonly hasShrunk: boolean;
-}
 
 export class Trend {
   latestEnd: PeriodEnd | null = null;

@@ -7,3 +7,9 @@
  */
 export const HINDRANCE_KINDS = ["busy", "silent", "absent"] as const;
 export type HindranceKind = (typeof HINDRANCE_KINDS)[number];
+
+/** The end of a period in which a backlog of events was watched (`machines/events/trend.ts`). */
+export interface PeriodEnd {
+  readonly atMs: number;
+  readonly hasShrunk: boolean;
+}

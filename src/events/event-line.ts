@@ -5,7 +5,7 @@
  *       and all later ones in front of their lanes, so that a successor gets them in order.
  */
 import * as rules from "../../machines/events/line.js";
-import { growthReportMs, type PeriodEnd } from "../../machines/events/trend.js";
+import { growthReportMs } from "../../machines/events/trend.js";
 import { SILENCE_AT_STOP_MS } from "../../machines/events/waiting.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../tree/protocol/messages.js";
 import { lastToken, parentPath } from "../tree/protocol/path.js";
@@ -21,7 +21,7 @@ import { PausedTarget } from "./paused-target.js";
 import { Wakers } from "./wakers.js";
 import type { NodeParts } from "../tree/node/node-parts.js";
 import { lossLog } from "./event-node.js";
-import { HINDRANCE_KINDS } from "../../machines/node/hindrance.js";
+import { HINDRANCE_KINDS, type PeriodEnd } from "../../machines/node/hindrance.js";
 
 const REASON_LENGTH_MAX = 200;
 /** The values of a `LineMessage`'s `trend`. */

@@ -10,7 +10,8 @@
  * LAN4. Time in which the backlog shrinks is added to each `untilMs` (`machines/events/trend.ts`). A question is an
  *       exception, because it ends with its ask.
  */
-import { type PeriodEnd, Trend } from "../../machines/events/trend.js";
+import { Trend } from "../../machines/events/trend.js";
+import type { PeriodEnd } from "../../machines/node/hindrance.js";
 import { type Backlog, delaysStop, eventsMaxOf, hasThreadRoom, whyFull } from "../../machines/events/waiting.js";
 import { exponentialDelayMs } from "../../machines/state/exponential-delay.js";
 import { runDetached } from "../base/async-context.js";

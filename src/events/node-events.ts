@@ -9,7 +9,7 @@
  *       the parent. The posts between two machines that end with the node are a part of its memory, and are dropped.
  */
 import { keep, lastPostsMax, type Size } from "../../machines/events/line.js";
-import type { PeriodEnd } from "../../machines/events/trend.js";
+import type { PeriodEnd } from "../../machines/node/hindrance.js";
 import { hasRoomForRefusal, whyFull } from "../../machines/events/waiting.js";
 import { runDetached } from "../base/async-context.js";
 import { ALIAS, MACHINE_SEND, MISSED } from "../tree/protocol/machine-events.js";

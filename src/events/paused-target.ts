@@ -2,7 +2,7 @@
  * Stands for the events that wait in another process, to the lanes that wait behind them. Only that process sees how fast
  * the target takes events, and only this one sees how fast new ones come. Each needs both counts (LAN4).
  */
-import type { PeriodEnd } from "../../machines/events/trend.js";
+import type { PeriodEnd } from "../../machines/node/hindrance.js";
 import type { BacklogAhead } from "../tree/protocol/post.js";
 import { Wakers } from "./wakers.js";
 

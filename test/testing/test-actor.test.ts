@@ -149,7 +149,9 @@ describe("testActor", () => {
     const ages: number[] = [];
     const report = await testActor(order, {
       ...ORDER_OPTIONS,
-      check: ({ value, createdAtMs, updatedAtMs }) => value === "kept" && ages.push(updatedAtMs - createdAtMs),
+      check: ({ value, createdAtMs, updatedAtMs }) => {
+        if (value === "kept") ages.push(updatedAtMs - createdAtMs);
+      },
     });
     expect(report).toEqual({ paths: 4, states: 5, transitions: 6, unreached: ["returned"] });
     expect(ages).toEqual([30 * DAY]);
@@ -350,8 +352,10 @@ describe("an invocation without onError", () => {
     await runAll(kind, {
       faults: [],
       invocations: { charge: (_, attempt) => (attempt === 1 ? [{ error }] : [ping]) },
-      check: ({ recentEvents, value, invocations }) =>
-        recentEvents.at(-1)?.type === "ping" && failures.add(JSON.stringify([value, invocations[0]?.retry?.failures])),
+      check: ({ recentEvents, value, invocations }) => {
+        if (recentEvents.at(-1)?.type === "ping")
+          failures.add(JSON.stringify([value, invocations[0]?.retry?.failures]));
+      },
     });
     expect([...failures]).toEqual(expect.arrayContaining(['[{"charging":"early"},1]', '[{"charging":"late"},null]']));
   });

@@ -4,8 +4,7 @@ import { ALIAS, DROPPED, MISSED, QUESTION, REPLIES } from "./machine-events.js";
 import type { EventMessage, Message, Meta, UnknownMessage } from "./messages.js";
 import { parentPath, rootOf } from "./path.js";
 import { decodeOrNull, encodePayload, UNDEFINED_PAYLOAD } from "./payloads/payload.js";
-import type { PeriodEnd } from "../../../machines/events/trend.js";
-import type { HindranceKind } from "../../../machines/node/hindrance.js";
+import type { HindranceKind, PeriodEnd } from "../../../machines/node/hindrance.js";
 
 export const POST_EVENTS_MAX = 256;
 /** What a post takes in the heap beside its events, with its place in a lane. */
