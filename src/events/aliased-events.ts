@@ -10,6 +10,8 @@
  *       it takes a post only right after its predecessor.
  * ALE2. Once a post has come back, nothing is sent until the stream's last one is back too. All then go to the new leader,
  *       in order. A post that comes back after its stream has ended is dropped.
+ * ALE3. A leader that stops sends the posts of other replicas back at once. So they wait where their sender knows of them,
+ *       and a durable actor does not move ahead of its events.
  */
 import { exponentialDelayMs } from "../../machines/state/exponential-delay.js";
 import { rememberLatest } from "../base/remember-latest.js";
@@ -257,6 +259,12 @@ export class AliasedEvents {
     return false;
   }
 
+  /** Whether posts go back and forth while their singleton moves. */
+  get isSeeking(): boolean {
+    const sinceMs = this.#node.core.now() - 2 * PAUSE_MAX_MS;
+    return this.isReturning || [...this.#elections.values()].some(({ missedAtMs }) => missedAtMs > sinceMs);
+  }
+
   // The leader
 
   /** Returns whether this replica has sent the post back (ALE1). A post that was hindered asks again. */
@@ -268,7 +276,8 @@ export class AliasedEvents {
     const last = this.#admitted.get(key);
     const step = last?.stream === mark.stream ? mark.number - last.number : mark.number;
     const isNext = step === 1 || (step === 0 && last?.stream === mark.stream);
-    if (isNext && owned.leads(splitTarget(mark.target).childId)) {
+    const wouldWait = core.isLeaving && mark.replica !== core.path; // ALE3
+    if (isNext && !wouldWait && owned.leads(splitTarget(mark.target).childId)) {
       rememberLatest(this.#admitted, key, mark, STREAMS_MAX);
       return false;
     }

@@ -76,8 +76,9 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     return [...this.#lanes.values()].flatMap(({ posts }) => posts);
   }
 
-  /** Whether a peer has said that it keeps posts which came from this node. */
+  /** Whether a peer has said that it keeps posts which came from this node, or such posts still seek their singleton. */
   get isPaused(): boolean {
+    if (this.#aliased?.isSeeking === true) return true;
     return [...this.#lines.values()].flat().some(({ state }) => state.pauses.size > 0);
   }
 

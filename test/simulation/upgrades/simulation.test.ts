@@ -16,6 +16,10 @@ test("a replica that is elected before it has heard the old root's last word ass
   expect((await simulateUpgrade(267)).broken).toEqual([]);
 });
 
+test("a shard does not move while its actors' events seek a singleton that moves too", async () => {
+  expect((await simulateUpgrade(634)).broken).toEqual([]);
+});
+
 test.each([500, 800, 1_500])("a root that starts %i ms into a stop takes no shard from a host", async (gapMs) => {
   const requests = Array.from({ length: 14 }, (_, place) => {
     const timing = { atMs: 600 * place, workMs: 3_000 };
