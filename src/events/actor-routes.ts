@@ -10,6 +10,7 @@ import type { NodeCore } from "../tree/node/core/core.js";
 export interface ActorQuestion extends AskingActor {
   readonly event: AnyEventObject;
   readonly create: { readonly input?: unknown } | undefined;
+  readonly idempotencyKey: string | undefined;
 }
 
 export interface ActorReply extends AskingActor {

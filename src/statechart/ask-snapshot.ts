@@ -19,6 +19,7 @@ export interface AskInput {
   readonly event: AnyEventObject;
   readonly timeoutMs?: number;
   readonly create?: { readonly input?: unknown };
+  readonly idempotencyKey?: string;
 }
 
 export function isAskLogic(logic: object): boolean {

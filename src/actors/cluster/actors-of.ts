@@ -99,8 +99,8 @@ export class KindHandle implements ActorsOf {
     return this.#send(id, event, options, undefined);
   }
 
-  async ask(id: string, event: unknown, options: Omit<ActorSendOptions, "idempotencyKey"> = {}): Promise<never> {
-    checkCall(id, options, ["create", ...WAIT]);
+  async ask(id: string, event: unknown, options: ActorSendOptions = {}): Promise<never> {
+    checkCall(id, options, SEND);
     const ask = { ...waitOptionsOf(options), receiver: `${this.kind}/${id}`, event };
     const send = (question: object, signal: AbortSignal): Promise<unknown> =>
       this.send(id, question, { ...options, signal });

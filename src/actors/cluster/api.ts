@@ -189,12 +189,12 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   /**
    * Applies an event with a `replyTo` as `send` does, and resolves with the actor's `reply`, which follows its commit. Waits
    * by default for the node's `commandTimeoutMs`, and rejects with a `MachineError`: `ASK_IGNORED`, `ASK_FAILED` or
-   * `ASK_TIMED_OUT`.
+   * `ASK_TIMED_OUT`. A repeat with the same `idempotencyKey` applies nothing, and gets the first reply.
    */
   ask<const Asked extends Question<Machine>>(
     id: string,
     event: Asked,
-    options?: Omit<ActorSendOptions<Machine>, "idempotencyKey">,
+    options?: ActorSendOptions<Machine>,
   ): Promise<Answer<Machine, Asked>>;
   /**
    * Stores an event in your open PostgreSQL transaction. It is applied exactly once if you commit, and never otherwise.

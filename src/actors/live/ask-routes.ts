@@ -27,7 +27,7 @@ export const ASK_ROUTES: ActorRoutes = {
     logIfUnknownTo(typeof kind === "string" ? declaredKind(kind) : (kind as never), question.event, { system });
     if (isLiveKind(kind))
       return post(system, question, liveSenders.bySettings.get(kind.settings), { mayBeDurable: false });
-    const mayBeLive = typeof kind === "string" && question.create === undefined;
+    const mayBeLive = typeof kind === "string" && (question.create ?? question.idempotencyKey) === undefined;
     post(system, question, mayBeLive ? liveSenderNamed(kind) : undefined, { mayBeDurable: true });
   },
   reply: (node, message) => replyFrom(node as Endpoint, message),

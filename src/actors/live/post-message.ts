@@ -48,7 +48,7 @@ export function post(
   if (isTested) return;
   const sender = actorNameOf(system) ?? host.path;
   if (live !== undefined) return postToLive(host, { kind, id, event, sender }, live, { mayBeDurable });
-  if (message.create !== undefined || declaredKind(kind) !== undefined)
+  if ((message.create ?? message.idempotencyKey) !== undefined || declaredKind(kind) !== undefined)
     return postToDurable(host, { ...message, sender });
   const own = { kind, id, event: copyOfEvent(event), sender };
   const asLive: LiveWay = {

@@ -5,6 +5,8 @@ import { toFailure } from "../statechart/durable-actor.js";
 import { StepFailure } from "../statechart/step-failure.js";
 import type { Creation } from "../kind/create-option.js";
 import type { ActorView } from "../kind/views.js";
+import { ownReplyTo, type QuestionEntry, questionEntryOf, replyEntryOf } from "./answers/answer-entries.js";
+import type { KeptAnswers } from "./answers/kept-answers.js";
 import { failureError, type Validated } from "./checks.js";
 import { readStorage, type ShardContext, wholeNowMs } from "./context.js";
 import { reportOnDemand } from "./steps/crash-report.js";
@@ -26,6 +28,7 @@ export interface Callee {
   readonly stepper: Stepper;
   /** The keys of its uncommitted steps. */
   readonly keys: Set<string>;
+  readonly answers: KeptAnswers;
   /** Takes the call again, as the next input. */
   retake(call: Call): void;
 }
@@ -41,7 +44,8 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
   const record = change.record === undefined ? stepper.head : change.record;
   const isNew = change.record !== undefined;
-  const { cause, effects, messages, deadLetters, refusals, isHandled, done: afterChange } = change;
+  const { cause, effects, messages, deadLetters, refusals, answer, isHandled, done: afterChange } = change;
+  const repeated = isDuplicate ? questionEntryOf(callee.id, call) : undefined;
   // A later version of the machine may take a repeat of the event.
   const isKeyLeftUnused = key !== undefined && isUnknownAndIgnored(context.kind, stepper.head, change);
   const done = (): void => {
@@ -52,6 +56,8 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
       guard(context, call, answerUnapplied(context, callee.id, call, key as string, record !== null));
     else if (record === null && call.type === "get") call.resolve(null);
     else if (record === null) call.reject(missing(context.kind.name, callee.id, call));
+    else if (repeated !== undefined)
+      guard(context, call, answerRepeat(context, callee, call, repeated, answerOf(context, call, record, change)));
     else if (isKeyLeftUnused)
       guard(context, call, answerIgnored(context, callee, call, answerOf(context, call, record, change)));
     else call.resolve(answerOf(context, call, record, change));
@@ -67,6 +73,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     messages,
     deadLetters,
     refusals,
+    answer,
     isHandled,
     done,
   });
@@ -104,6 +111,8 @@ function changeFor(context: ShardContext, callee: Callee, call: Call): Change | 
   if (call.type === "create" || call.type === "import")
     return head === null ? checked("its creation", creation(stepper, call, call.argument)) : {};
   if (call.type === "delete") return head === null ? {} : stepper.deletion();
+  const reply = replyEntryOf(call.argument, false);
+  if (reply !== undefined) return callee.answers.withReply(id, reply);
   if (head === null)
     return call.create === undefined || isReply(call.argument)
       ? notFound(kind, id)
@@ -112,7 +121,7 @@ function changeFor(context: ShardContext, callee: Callee, call: Call): Change | 
     if (head.pause?.cause === "snapshot") return rejection("ACTOR_PAUSED", `it stays paused: ${head.pause.reason}`);
     return head.pause === null ? {} : checked("its resumption", stepper.resumption(call.argument === true, call.meta));
   }
-  return isReply(call.argument) ? withReply(context, call, call.argument, head) : applyEvent(kind, stepper, call, head);
+  return isReply(call.argument) ? withReply(context, call, call.argument, head) : applyEvent(kind, callee, call, head);
 }
 
 /**
@@ -138,24 +147,28 @@ function withReply(context: ShardContext, { meta, sender }: Call, event: Reply, 
   return { record: { ...head, parked: [...head.parked, stored] } };
 }
 
-function applyEvent(kind: string, stepper: Stepper, call: Call, head: ActorRecord): Change | ActorError {
+function applyEvent(kind: string, { stepper, answers }: Callee, call: Call, head: ActorRecord): Change | ActorError {
   const { id } = head;
   const rejection = (code: ActorErrorCode, reason: string): ActorError => new ActorError({ code, kind, id, reason });
-  const event = call.argument as Validated;
-  if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
+  const given = call.argument as Validated;
+  if (typeof given === "string") return rejection("ACTOR_INVALID_EVENT", given);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
   if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${describePause(head)}`);
+  const question = questionEntryOf(id, call);
+  const event = question === undefined ? given : { ...given, replyTo: ownReplyTo({ kind, id }, question) };
   const cause: Cause = { source: "caller", event, meta: call.meta, key: call.key, sender: call.sender };
   const change = stepper.attempt({ type: "event", event }, cause, head);
-  return change instanceof StepFailure ? failureError(kind, id, `the event ${event.type}`, change) : change;
+  if (change instanceof StepFailure) return failureError(kind, id, `the event ${event.type}`, change);
+  return question === undefined ? change : answers.withQuestion(change, question);
 }
 
 /** Adds the creation, and returns the event's change, which the caller must add next. If either fails, nothing changes. */
-function createAndApply(kind: string, { id, stepper }: Callee, call: Call, { input }: Creation): Change | ActorError {
+function createAndApply(kind: string, callee: Callee, call: Call, { input }: Creation): Change | ActorError {
+  const { id, stepper } = callee;
   const created = creation(stepper, call, input);
   if (created instanceof StepFailure) return failureError(kind, id, "its creation", created);
   if (created instanceof ActorError) return created;
-  const change = applyEvent(kind, stepper, call, created.record as ActorRecord);
+  const change = applyEvent(kind, callee, call, created.record as ActorRecord);
   if (change instanceof ActorError) stepper.reset(null);
   else stepper.add({ ...created, isJoined: true });
   return change;
@@ -214,6 +227,18 @@ async function fail(context: ShardContext, callee: Callee, call: Call, error: Ac
   if (call.key !== undefined && !(await hasUnusedKey(context, callee, call, call.key))) return;
   if (error.code !== "ACTOR_UNAVAILABLE") context.observer.count?.("failure");
   call.reject(error);
+}
+
+/** The call ends only when its asker is answered or stored, so that the caller repeats it if the shard ends first. */
+async function answerRepeat(
+  { kind }: ShardContext,
+  { id, answers }: Callee,
+  call: Call,
+  question: QuestionEntry,
+  answer: ActorView,
+): Promise<void> {
+  if (await answers.repeat(id, question)) call.resolve(answer);
+  else call.reject(unavailable(kind.name, id, "its shard has ended", "unknown"));
 }
 
 async function answerIgnored(context: ShardContext, callee: Callee, call: Call, answer: ActorView): Promise<void> {

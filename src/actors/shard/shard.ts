@@ -16,6 +16,7 @@ import { definitionsOf } from "../filters/definitions.js";
 import { FilterMarks } from "../filters/filter-marks.js";
 import type { ActorRecord } from "./steps/record.js";
 import { snapshotBytesMax } from "./residents/activation.js";
+import { KeptAnswers } from "./answers/kept-answers.js";
 import { leftToNewerHost, unavailable } from "./calls.js";
 import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
 import { Committer } from "./steps/committer.js";
@@ -69,6 +70,7 @@ export class Shard {
   readonly #outbox: ShardMessageOutbox;
   readonly #overflows: Map<string, Overflow>;
   readonly #committer: Committer;
+  readonly #answers: KeptAnswers;
   readonly #residents: Residents;
   readonly #receiver: Receiver;
   readonly #waker: Waker;
@@ -105,6 +107,7 @@ export class Shard {
     };
     this.#outbox = new ShardMessageOutbox(context, outboxPort, this.#handoffs);
     this.#committer = new Committer(context, this.#outbox, options.valueBytesMax / 2);
+    this.#answers = new KeptAnswers(context, (step) => this.#committer.add(step));
     this.#residents = new Residents(context, this.#residentPort(options), options.maxAwake ?? 1_000);
     this.#receiver = new Receiver(context, this.#residents, this.#committer);
     this.#waker = new Waker({
@@ -281,6 +284,8 @@ export class Shard {
       await this.#residents.whenCaughtUp();
       // The effects of a commit may add steps, which get one more commit.
       for (let round = 0; round < 2 && this.#committer.size > 0; round++) await this.#commitBacklog();
+      const delivering = this.#answers.whenDelivered();
+      if (delivering) await delivering;
       const waiting = lastWait?.();
       if (waiting) await waiting;
       this.#end("closed", "its shard has moved to another host");
@@ -329,6 +334,7 @@ export class Shard {
       callbackBytesMax,
       overflows: this.#overflows,
       handoffs: this.#handoffs,
+      answers: this.#answers,
       whenCommitted: () => this.#committer.barrier(),
       isClosing: () => this.#closed !== null,
       addStep: (step) => this.#committer.add(step),
@@ -441,6 +447,7 @@ export class Shard {
     }
     this.#inputs = 0;
     this.#residents.stop();
+    this.#answers.stop();
     this.#context.budget.release();
     this.#context.streams.stop();
     void this.#context.store.release().then(() => this.#resolveEnded({ cause, reason }));

@@ -208,9 +208,12 @@ export interface Loaded {
   readonly unread?: readonly string[];
 }
 
-/** An ordered queue of messages: in the outbox one for each receiving kind, and among the parked one for each actor. */
+/**
+ * An ordered queue of messages: in the outbox one for each receiving kind, among the parked one for each actor, and among
+ * the answers one for each idempotency key of an ask.
+ */
 export interface QueueName {
-  readonly box: "outbox" | "parked";
+  readonly box: "outbox" | "parked" | "answers";
   readonly queue: string;
 }
 

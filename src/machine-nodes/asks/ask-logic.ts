@@ -19,7 +19,7 @@ import { openAsksOf, type ReplyTaker } from "../../events/open-asks.js";
 import type { Endpoint } from "../../node-api/node.js";
 import { runtimeOf } from "../../node-api/runtime-of.js";
 import { newAskId } from "./ask-ids.js";
-import { type AskTarget, checkAskInput, receiverOf, sendQuestion } from "./question.js";
+import { type AskTarget, checkAskInput, checkAskKey, receiverOf, sendQuestion } from "./question.js";
 
 export function askLogic(to: AskTarget, type: string | undefined): AnyActorLogic {
   return stayingInTree({
@@ -31,6 +31,7 @@ export function askLogic(to: AskTarget, type: string | undefined): AnyActorLogic
     start: (snapshot: AskSnapshot, scope: AnyActorScope): void => {
       if (snapshot.status !== "active") return;
       checkAskInput(to, type, snapshot.input as AskInput);
+      checkAskKey(scope.system, snapshot.input as AskInput);
       begin(to, snapshot, scope);
     },
     transition: (snapshot: AskSnapshot, event: AnyEventObject, scope: AnyActorScope): AskSnapshot => {

@@ -35,12 +35,18 @@ type Creation<Input> = undefined extends Input
     ? { readonly input?: Input }
     : { readonly input: Input };
 
+interface DurableOptions<Input> {
+  readonly create?: Creation<Input>;
+  /** A repeat with the same key applies nothing, and gets the first reply. A durable actor's own asks take none. */
+  readonly idempotencyKey?: string;
+}
+
 /** Only a durable kind has a version. */
 type ReceiverFor<To> = To extends string
-  ? { readonly id?: string; readonly create?: Creation<unknown> }
+  ? { readonly id?: string } & DurableOptions<unknown>
   : To extends { readonly version: string; readonly machine: infer Machine extends AnyStateMachine }
-    ? { readonly id: string; readonly create?: Creation<InputFrom<Machine>> }
-    : { readonly id: string; readonly create?: undefined };
+    ? { readonly id: string } & DurableOptions<InputFrom<Machine>>
+    : { readonly id: string; readonly create?: undefined; readonly idempotencyKey?: undefined };
 
 type InputOfAsk<To, Type> = ReceiverFor<To> & {
   /** The question, without its `replyTo`. */

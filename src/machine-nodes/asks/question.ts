@@ -23,7 +23,7 @@ export type AskTarget = string | ((id: string) => string) | { readonly name: str
 export function checkAskInput(to: AskTarget, type: string | undefined, input: AskInput): void {
   if (eventProblem(input) === null)
     throw new InvalidOptionError("input", undefined, "{ event }", "got the event itself");
-  known("input", record("input", input), ["id", "event", "timeoutMs", "create"]);
+  known("input", record("input", input), ["id", "event", "timeoutMs", "create", "idempotencyKey"]);
   const { id, event, timeoutMs, create } = input;
   const problem = eventProblem(event);
   if (problem !== null) throw new InvalidOptionError("input.event", undefined, "an event", `but ${problem}`);
@@ -35,10 +35,20 @@ export function checkAskInput(to: AskTarget, type: string | undefined, input: As
     throw new InvalidOptionError("input.id", id, "a string of 1 to 1024 bytes without NUL");
   if (typeof to === "string" && needsId && !isKindName(to))
     throw new InvalidOptionError("input.id", id, `left out, because ${to} is a node and no kind`);
-  if (create === undefined) return;
-  if (!mayBeDurable(to, id))
-    throw new InvalidOptionError("input.create", undefined, "left out unless the kind is durable");
-  known("input.create", record("input.create", create), ["input"]);
+  for (const name of ["create", "idempotencyKey"] as const)
+    if (input[name] !== undefined && !mayBeDurable(to, id))
+      throw new InvalidOptionError(`input.${name}`, undefined, "left out unless the kind is durable");
+  if (create !== undefined) known("input.create", record("input.create", create), ["input"]);
+}
+
+/** @throws InvalidOptionError */
+export function checkAskKey(system: object, { idempotencyKey }: AskInput): void {
+  if (idempotencyKey === undefined) return;
+  if (!isStorableName(idempotencyKey))
+    throw new InvalidOptionError("input.idempotencyKey", idempotencyKey, "a string of 1 to 1024 bytes without NUL");
+  if (surroundingsOf(system).gate === undefined) return;
+  const rule = "left out in a durable actor, whose question is stored and applied once; raise timeoutMs instead";
+  throw new InvalidOptionError("input.idempotencyKey", idempotencyKey, rule);
 }
 
 /** The node's address, or the actor's `kind/id`. */
@@ -48,13 +58,13 @@ export function receiverOf(to: AskTarget, { id }: AskInput): string {
 }
 
 export function sendQuestion(system: object, to: AskTarget, input: AskInput, replyTo: string, timeoutMs: number): void {
-  const { id, create } = input;
+  const { id, create, idempotencyKey } = input;
   const event = { ...input.event, replyTo };
   const receiver = receiverOf(to, input);
   if (typeof to === "function" || id === undefined)
     return outwardPort(system, receiver, (sent) => postEvent(system, receiver, sent, timeoutMs)).send(event);
   const { gate, machineHost } = surroundingsOf(system);
-  const question = { kind: nameOf(to), id, event, create };
+  const question = { kind: nameOf(to), id, event, create, idempotencyKey };
   if (gate?.isStepping === true && mayBeDurable(to, id)) return gate.message?.(question);
   if (machineHost?.probe) return machineHost.probe.sentToActor(receiver, event, create);
   outwardPort(system, receiver, (sent) => toActor(system, to, { ...question, event: sent })).send(event);

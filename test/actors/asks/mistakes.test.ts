@@ -44,7 +44,12 @@ describe.each(KINDS)("an ask of a %s ends in onError", (from) => {
 it.each(KINDS)("the handle of a %s rejects wrong options, and sends nothing", async (to) => {
   const { scene, receiver, heard } = await pair({ from: "plain", to });
   const asked = (options: object) => scene.settle(receiver.at(scene.root).ask({ type: "keep" } as never, options));
-  for (const options of [{ timeoutMs: -1 }, { timeout: 1 }, { signal: {} }, { idempotencyKey: "k" }])
+  for (const options of [
+    { timeoutMs: -1 },
+    { timeout: 1 },
+    { signal: {} },
+    { idempotencyKey: to === "durable" ? "" : "k" },
+  ])
     await expect(asked(options)).rejects.toThrow(InvalidOptionError);
   await expect(asked({ signal: AbortSignal.abort(new Error("given up")) })).rejects.toThrow("given up");
   await scene.world.run(1_000);

@@ -52,6 +52,20 @@ export function conformsToActorState(stateOf: StateOf): void {
     expect([await page(1), await page(6), await page(99)]).toEqual([[2], [2, 3], [2, 3, 4]]);
   });
 
+  it("keeps queues of one name apart by their box, and trims a queue with wide gaps", async () => {
+    const { shard } = await stage();
+    const [parked, first, second] = [
+      message("parked", "a", 1),
+      message("answers", "a", 1),
+      message("answers", "a", 900),
+    ];
+    await shard.commit({ messages: [parked, first, second] });
+    expect(await shard.messages({ box: "answers", queue: "a", limit: Infinity })).toEqual([first, second]);
+    await shard.commit({ trims: [{ box: "answers", queue: "a", through: 899 }] });
+    expect(await shard.messages({ box: "answers", queue: "a", limit: Infinity })).toEqual([second]);
+    expect(await shard.messages({ box: "parked", queue: "a", limit: 9 })).toEqual([parked]);
+  });
+
   it("replaces the record of the initial context", async () => {
     const { kind, elsewhere } = await stage();
     expect(await kind.initialContext.read()).toBeNull();

@@ -136,9 +136,10 @@ function refusalFor({ data, reason }: Undeliverable, event: unknown, bytesMax: n
   return replyTo === undefined ? undefined : refusalTo(replyTo, "ASK_FAILED", reason);
 }
 
-function sendAs({ node }: ShardContext, actor: ActorAddress, refusal: Reply): void {
+/** Sends a reply in the name of an actor, outside its steps. */
+export function sendAs({ node }: ShardContext, actor: ActorAddress, reply: Reply): void {
   if (node === undefined) return;
   const system = {};
   surround(system, { node, actor });
-  sendReply(system, refusal);
+  sendReply(system, reply);
 }

@@ -11,6 +11,8 @@ import { StepFailure } from "../../statechart/step-failure.js";
 import { handoffSpecOf } from "../../kind/handoff-logic.js";
 import type { StoredActor } from "../../state/state.js";
 import { tooNewReason } from "./activation.js";
+import { replyEntryIn } from "../answers/answer-entries.js";
+import type { KeptAnswers } from "../answers/kept-answers.js";
 import { type Callee, takeCall } from "../calls.js";
 import { CatchUp } from "../steps/catch-up.js";
 import type { ShardContext } from "../context.js";
@@ -57,6 +59,7 @@ export interface ResidentPort {
   readonly handoffs: Handoffs;
   isClosing(): boolean;
   addStep(step: Step): void;
+  readonly answers: KeptAnswers;
   hasOutboxCapacity(kind: string): boolean;
   messageBytesMax(kind: string): number;
   /** Gives an input to the actor with this id, and loads the actor if it sleeps. */
@@ -118,6 +121,10 @@ export class Resident implements StepOwner, Callee {
       hasOverflow: () => (this.#overflow?.size ?? 0) > 0,
     };
     this.stepper = new Stepper(context, stepperPort, id, null);
+  }
+
+  get answers(): KeptAnswers {
+    return this.#port.answers;
   }
 
   get pending(): number {
@@ -208,6 +215,8 @@ export class Resident implements StepOwner, Callee {
 
   replay(input: Input | undefined): void {
     const { stepper } = this;
+    const reply = input?.type === "message" && input.problem === null ? replyEntryIn(input.data) : undefined;
+    if (reply !== undefined) return stepper.add({ ...this.answers.withReply(this.id, reply), input });
     if (this.tooNew !== null) return this.#standBack(input, this.tooNew);
     if (input?.type === "amend") return stepper.amend(input);
     if (isCall(input) && input.filter !== undefined) return takeFilteredCall(this.#context, this, input, input.filter);

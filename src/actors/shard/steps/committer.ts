@@ -10,6 +10,7 @@ import { sleep } from "../../../base/async/sleep.js";
 import { shortened, surface, textOf } from "../../../base/mishaps.js";
 import type { ActorKey, WriteFailure } from "../../state/state.js";
 import { type ShardContext, STORAGE_RETRY_DELAYS_MS, wholeNowMs } from "../context.js";
+import { ANSWERS } from "../answers/answer-expiry.js";
 import { deletionKey } from "./deletion-key.js";
 import type { ShardMessageOutbox } from "../messages/outbox.js";
 import { type CommitPort, countFitting, DEAD_LETTERS, StepCommit } from "./step-commit.js";
@@ -46,7 +47,8 @@ export class Committer {
     this.#outbox = outbox;
     this.#bytesMax = bytesMax;
     let deadLetters = context.store.counters.get(DEAD_LETTERS) ?? 0;
-    this.#port = { outbox, nextDeadLetter: () => ++deadLetters };
+    let answers = context.store.counters.get(ANSWERS) ?? 0;
+    this.#port = { outbox, nextDeadLetter: () => ++deadLetters, nextAnswer: () => ++answers };
     this.#trimming = new WallAlarm(context.clock, () => this.flushTrims(), { isChore: true });
     const expire = (): void => {
       this.#isExpiryDue = true;

@@ -10,6 +10,7 @@ import type {
   StoredKey,
   StoredMessage,
 } from "../../state/state.js";
+import { ANSWERS, messagesOf } from "../answers/answer-expiry.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { deletionKey } from "./deletion-key.js";
 import { keptMsOf } from "./generated-key.js";
@@ -38,6 +39,8 @@ export interface CommitPort {
   readonly outbox: ShardMessageOutbox;
   /** Returns the number of the next dead letter. */
   nextDeadLetter(): number;
+  /** Returns the number of the next entry among the stored answers. */
+  nextAnswer(): number;
 }
 
 export class StepCommit implements Commit {
@@ -58,11 +61,17 @@ export class StepCommit implements Commit {
     const nowMs = wholeNowMs(context);
     const records = new Map<string, ActorRecord | null>();
     const outgoing: EncodedMessage[] = [];
-    for (const { owner, record, key, input, overflow, messages = [], deadLetters = [] } of steps) {
+    for (const { owner, record, key, input, overflow, answer, trims, messages = [], deadLetters = [] } of steps) {
       for (const letter of deadLetters) {
         this.#addDeadLetter(port, letter, nowMs, Math.ceil(nowMs + deadLettersMs));
         this.#freeKeyOf(letter, nowMs - keysMs);
       }
+      if (answer !== undefined) {
+        const sequence = port.nextAnswer();
+        this.counters.set(ANSWERS, sequence);
+        this.messages.push(...messagesOf(answer, sequence, Math.ceil(nowMs + keysMs)));
+      }
+      if (trims !== undefined) for (const trim of trims) this.#addTrim(trim);
       if (owner === undefined) continue;
       if (record !== undefined) records.set(owner.id, record);
       if (key !== undefined) {
@@ -91,9 +100,13 @@ export class StepCommit implements Commit {
     storePosition(this.counters, id, position);
     if (appended !== undefined)
       this.messages.push({ box: "parked", queue: id, sequence: position.last, data: appended });
-    if (isTrimmed !== true) return;
-    const earlier = this.trims.findIndex(({ queue }) => queue === id);
-    this.trims[earlier === -1 ? this.trims.length : earlier] = { box: "parked", queue: id, through: position.taken };
+    if (isTrimmed === true) this.#addTrim({ box: "parked", queue: id, through: position.taken });
+  }
+
+  #addTrim(trim: QueueTrim): void {
+    const earlier = this.trims.findIndex(({ box, queue }) => queue === trim.queue && box === trim.box);
+    if (earlier === -1) this.trims.push(trim);
+    else if (trim.through >= (this.trims[earlier] as QueueTrim).through) this.trims[earlier] = trim;
   }
 
   /** The key of a post from before `expiredMs` may have expired, and be another call's by now. */
@@ -122,7 +135,7 @@ export function countFitting(steps: readonly Step[], stepsMax: number, bytesMax:
   let bytes = 0;
   let count = 0;
   let fitting = 0;
-  for (const { owner, record, key, entry, overflow, isJoined, messages = [], deadLetters = [] } of steps) {
+  for (const { owner, record, key, entry, overflow, answer, isJoined, messages = [], deadLetters = [] } of steps) {
     if (record !== undefined && record !== null) {
       const size = bytesOf(record);
       bytes += size - (sizes.get(owner) ?? 0);
@@ -132,6 +145,7 @@ export function countFitting(steps: readonly Step[], stepsMax: number, bytesMax:
     if (key !== undefined) bytes += 3 * key.length + idBytes;
     if (entry !== undefined || record === null) bytes += (entry?.bytes ?? 0) + 2 * idBytes;
     if (overflow !== undefined) bytes += (overflow.appended?.length ?? 0) + 4 * idBytes;
+    if (answer !== undefined) bytes += answer.data.length + 2 * ENTRY_BYTES;
     for (const { data } of messages) bytes += data.length + ENTRY_BYTES;
     for (const { data, reason } of deadLetters) bytes += data.length + reason.length + idBytes + ENTRY_BYTES;
     if (fitting > 0 && (count >= stepsMax || bytes > bytesMax)) return fitting;

@@ -10,7 +10,7 @@ import type { Creation } from "../../kind/create-option.js";
 import type { HandoffType } from "../../kind/handoff-logic.js";
 import type { StepSource } from "../../kind/views.js";
 import type { StoredEntry } from "../../state/history.js";
-import type { ActorFilter } from "../../state/state.js";
+import type { ActorFilter, QueueTrim } from "../../state/state.js";
 import type { Validated } from "../checks.js";
 import type { HandoffResult } from "../handoffs/handoff-port.js";
 import type { CheckedMessage, EncodedMessage, Undeliverable } from "../messages/messages.js";
@@ -146,6 +146,12 @@ export interface OverflowChange {
   readonly isTrimmed?: boolean;
 }
 
+/** An encoded entry for the queue of an ask with an idempotency key. */
+export interface QueuedAnswer {
+  readonly queue: string;
+  readonly data: Uint8Array;
+}
+
 /** A change of an actor's bookkeeping that involves no step of its machine. */
 export interface Amendment {
   readonly type: "amend";
@@ -236,6 +242,9 @@ export interface Step {
   /** For the questions that the actor will not answer. */
   readonly refusals?: readonly Reply[] | undefined;
   readonly overflow?: OverflowChange | undefined;
+  readonly answer?: QueuedAnswer | undefined;
+  /** Of the queues of answers. */
+  readonly trims?: readonly QueueTrim[] | undefined;
   /** It shares its commit with the next step. */
   readonly isJoined?: boolean;
   /** Runs after the commit and the effects. */
