@@ -21,6 +21,7 @@ import { deathEvidenceOf } from "../../tree/node/core/death-evidence.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import {
   FIND_LIVE,
+  type HostProcess,
   type LiveClaim,
   type LiveListing,
   type LiveNotice,
@@ -127,7 +128,7 @@ class LiveDirectory implements ListedReplicaPort {
     }
   }
 
-  find({ keys, doubted, kinds, withReplicas }: LiveQuestion): LiveListing {
+  find({ keys, doubted, kinds, withReplicas, processes }: LiveQuestion): LiveListing {
     this.#dropSilent();
     this.#callRoll();
     for (const path of doubted) this.#replicas.get(path)?.check();
@@ -141,6 +142,7 @@ class LiveDirectory implements ListedReplicaPort {
       hosts: hosts.map(({ path }) => path),
       ...(kinds && { hostsOfKinds: kinds.map(hostsOf) }),
       ...(withReplicas === true && { replicas: replicas.map(({ path }) => path) }),
+      ...(processes && { exited: processes.filter((host) => this.#hasExited(host)).map(({ boot }) => boot) }),
       unconfirmed: hosts.filter(({ isUnconfirmed }) => isUnconfirmed).map(({ path }) => path),
       isComplete: isRebuilt && this.core.options.transport.connected && this.#called.size === 0, // LD5
     };
@@ -177,6 +179,12 @@ class LiveDirectory implements ListedReplicaPort {
     if (replica.identity === null || this.core.isOver) return;
     const notice: LiveNotice = { registration: null, replaced: [], started: [], rollCall: this.rollCall };
     this.caller.call(replica.path, NOTIFY_LIVE, notice, { timeoutMs: REBUILD_MIN_MS }).catch(() => {});
+  }
+
+  /** A proof (EV3) names only a path, so it says nothing about a process that has reported from there since. */
+  #hasExited({ path, boot }: HostProcess): boolean {
+    const isListed = this.#replicas.get(path)?.identity?.boot === boot;
+    return !isListed && deathEvidenceOf(this.core)?.verdictOn(path)?.evidence === "exited";
   }
 
   #links(): OpenLink[] {

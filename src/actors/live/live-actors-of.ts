@@ -12,6 +12,7 @@ import type { Endpoint } from "../../node-api/node.js";
 import { describeMachine } from "../../statechart/describe.js";
 import { fittingClaim } from "../../statechart/sender-claims.js";
 import { activeStates, isStateValue, wantedStates } from "../../statechart/view.js";
+import { replyToOf } from "../../tree/protocol/reply.js";
 import { text } from "../cluster/filters.js";
 import type { MachineMessage } from "../kind/messenger.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
@@ -93,7 +94,8 @@ export class LiveKindHandle implements LiveActorsOf {
     checkEvent(this.kind, id, event);
     const roomBytes = roomBytesOf(this.#port.client.core);
     const encoded = encodeArgument(address, "event", event, roomBytes);
-    const result = await this.#call(address, encoded, options, fittingClaim(sender, roomBytes - encoded.length));
+    const claim = fittingClaim(sender, roomBytes - encoded.length);
+    const result = await this.#call(address, encoded, options, claim, replyToOf(event));
     if (result === null) throw notFound(address);
     return viewIn(result) as LiveAnswer;
   }
@@ -177,11 +179,17 @@ export class LiveKindHandle implements LiveActorsOf {
     return new RoomHandle(this.#port, this.#definition, name) as Room<AnyStateMachine, Meta>;
   }
 
-  #call(address: Address, event: Uint8Array | null, options: LiveSendOptions, sender?: string): Promise<Result | null> {
+  #call(
+    address: Address,
+    event: Uint8Array | null,
+    options: LiveSendOptions,
+    sender?: string,
+    replyTo?: string,
+  ): Promise<Result | null> {
     const { queueMax } = this.#definition.settings;
     const { kind, id } = address;
     return this.#port.calls.call(
-      { kind, id, event, idempotencyKey: options.idempotencyKey ?? null, sender, queueMax },
+      { kind, id, event, idempotencyKey: options.idempotencyKey ?? null, sender, queueMax, replyTo },
       options,
     );
   }

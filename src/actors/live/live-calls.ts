@@ -15,6 +15,7 @@ import { answerItem, answerItems } from "./answer-send.js";
 import type { LiveCallOptions } from "./api.js";
 import { type LiveClient, mayPass } from "./client.js";
 import { roomBytesOf } from "./encoded-views.js";
+import { ExitedHosts } from "./exited-hosts.js";
 import type { LocalActors } from "./local-actors.js";
 import {
   type Address,
@@ -35,9 +36,12 @@ import type { TimedCall } from "../../tree/calls/load-shedder.js";
 
 export interface LiveCall extends Address, Omit<SendItem, "number"> {
   readonly queueMax: number;
+  /** Given if the event is a question. */
+  readonly replyTo: string | undefined;
 }
 
 interface Pending extends SendItem, TimedCall {
+  readonly replyTo: string | undefined;
   /** The actor that may have applied the event; null if none has. */
   sentTo: LiveRoute | null;
   /** Null says that there is no actor. */
@@ -68,17 +72,19 @@ export class LiveCalls {
   readonly #client: LiveClient;
   readonly #actors: LocalActors;
   readonly #queues = new Map<string, Queue>();
+  readonly #exitedHosts: ExitedHosts;
   #numbers = 0;
 
   constructor(client: LiveClient, actors: LocalActors) {
     this.#client = client;
     this.#actors = actors;
+    this.#exitedHosts = new ExitedHosts(client.runtime);
     addCallCounts(client.core, () => Array.from(this.#queues.values(), ({ kind, calls }) => [kind, calls.size]));
   }
 
   /** Resolves with null if there is no actor. @throws ActorError, InvalidOptionError, NodeEndedError, the signal's reason */
   async call(call: LiveCall, options: LiveCallOptions): Promise<Result | null> {
-    const { kind, id, event, idempotencyKey, sender, queueMax } = call;
+    const { kind, id, event, idempotencyKey, sender, queueMax, replyTo } = call;
     const { core } = this.#client;
     const key = keyOf(call);
     const queue = this.#queues.get(key) ?? {
@@ -114,6 +120,7 @@ export class LiveCalls {
         event,
         idempotencyKey,
         sender,
+        replyTo,
         sentTo: null,
         name,
         timeoutMs,
@@ -205,6 +212,7 @@ export class LiveCalls {
     for (const pending of fresh) pending.sentTo = null;
     for (const [place, result] of (results ?? []).entries()) this.#answered(queue, batch[place] as Pending, result);
     if (results === null) return false;
+    if (route.path !== core.path) this.#followQuestions(queue, batch.slice(0, results.length), route);
     queue.shedder?.answered(name, sentAtMs);
     if (queue.calls.size === 0 || results.length === 0) return true;
     const durationMs = core.now() - sentAtMs;
@@ -217,6 +225,10 @@ export class LiveCalls {
       isRepeated,
     });
     return true;
+  }
+
+  #followQuestions({ key }: Queue, taken: readonly Pending[], route: LiveRoute): void {
+    for (const { replyTo } of taken) if (replyTo !== undefined) this.#exitedHosts.follow(replyTo, key, route);
   }
 
   #nextBatch(queue: Queue, route: LiveRoute, lastNumber: number): Pending[] {

@@ -66,7 +66,8 @@ function begin(to: AskTarget, snapshot: AskSnapshot, { self, system }: AnyActorS
   const asker: Asker = { path: gate === undefined ? core.path : "", actor };
   const { timeoutMs = core.options.commandTimeoutMs } = input;
   // What the user's function throws is the ask's error. Later it would crash the parent.
-  receiverOf(to, input);
+  const receiver = receiverOf(to, input);
+  openAsksOf(core).expect(askId, { receiver, untilMs: core.now() + timeoutMs });
   const timeout = { type: timeoutTypeOf(self), timeoutMs };
   system.scheduler.schedule(self["_parent"] ?? self, self, timeout, timeoutMs, askId);
   if (gate === undefined) openAsksOf(core).takers.set(askId, takerOf(self, actor === undefined ? core : null));
@@ -106,7 +107,7 @@ function release(askId: string, { self, system }: AnyActorScope, { isAbandoned }
   const core = coreIn(system);
   if (core === undefined) return;
   const asks = openAsksOf(core);
-  asks.takers.delete(askId);
+  asks.end(askId);
   if (!isAbandoned) return;
   const { gate } = surroundingsOf(system);
   if (gate === undefined) asks.abandon(askId);

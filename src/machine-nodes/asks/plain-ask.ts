@@ -31,9 +31,10 @@ export async function askFrom(core: NodeCore, ask: PlainAsk, send: SendQuestion)
   using deadline = new Deadline({ clock: core.options.clock, timeoutMs, signal, timedOut });
   if (deadline.isOver) deadline.signal.throwIfAborted();
   const askId = newAskId(core);
-  const { takers } = openAsksOf(core);
+  const asks = openAsksOf(core);
+  asks.expect(askId, { receiver, untilMs });
   const arrived = new Promise<Reply>((resolve) => {
-    takers.set(askId, (reply, { sender }) =>
+    asks.takers.set(askId, (reply, { sender }) =>
       resolve(receiver === core.path ? ofOwnMachine(core, reply, sender) : reply),
     );
   });
@@ -52,7 +53,7 @@ export async function askFrom(core: NodeCore, ask: PlainAsk, send: SendQuestion)
     if (error !== null) throw error;
     return reply.answer;
   } finally {
-    takers.delete(askId);
+    asks.end(askId);
     forget();
   }
 }
