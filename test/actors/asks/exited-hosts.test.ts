@@ -1,10 +1,10 @@
 /** What the end or the silence of a replica does to the asks of its live actors, in virtual time. */
 import { expect, it } from "vitest";
-import { actorKind, actors } from "../../src/actors.js";
-import { liveKind, sendToActor } from "../../src/app.js";
-import { ask } from "../../src/index.js";
-import { type Args, askerOf, HOUR_MS, receiverOf } from "../actors/asks/kit.js";
-import { Fleet, type Process } from "./fleet.js";
+import { actorKind, actors } from "../../../src/actors.js";
+import { liveKind, sendToActor } from "../../../src/app.js";
+import { ask } from "../../../src/index.js";
+import { type Args, askerOf, HOUR_MS, receiverOf } from "./kit.js";
+import { Fleet, type Process } from "../../app/fleet.js";
 
 const clerk = liveKind("clerk", receiverOf([]));
 const pass = { actions: sendToActor(clerk, "bob", ({ event }: Args) => ({ ...event, type: "keep" }) as never) };
