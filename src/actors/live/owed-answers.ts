@@ -5,7 +5,6 @@
 import type { Endpoint } from "../../node-api/node.js";
 import { runtimeOf } from "../../node-api/runtime-of.js";
 import { untilTrue } from "../../tree/node/ending/shutdown.js";
-import { HANDOVER_REASON } from "../../tree/protocol/handover.js";
 import { questionsInFlight } from "./live-outbox.js";
 import type { LocalActors } from "./local-actors.js";
 
@@ -17,16 +16,10 @@ export function untilAnswered(node: Endpoint, actors: LocalActors): Promise<void
   const replyTos = new Set(actors.all().flatMap((actor) => actor.owedReplies));
   if (replyTos.size === 0) return null;
   const { core, ending } = runtimeOf(node);
-  const beganAtMs = core.now();
   const isAwaited = (replyTo: string): boolean => replyTos.has(replyTo);
   // An actor may pass a question on to another one that stops with it.
   const areAnswered = (): boolean =>
     !questionsInFlight(node).some(isAwaited) && !actors.all().some((actor) => actor.owedReplies.some(isAwaited));
-  const deadlineAtMs = (): number => {
-    const stopMs = core.now() - beganAtMs + ending.departure.leftMs;
-    // A handover allows more time than a stop, but its successor waits meanwhile.
-    const isHandover = ending.departure.why === HANDOVER_REASON;
-    return beganAtMs + STOP_SHARE * (isHandover ? Math.min(stopMs, core.options.shutdownTimeoutMs) : stopMs);
-  };
+  const deadlineAtMs = (): number => ending.departure.settledAtMs(STOP_SHARE);
   return untilTrue(core, areAnswered, { deadlineAtMs, wait: core.wait.bind(core) });
 }
