@@ -8,6 +8,7 @@ import { runtimeOf } from "../../node-api/runtime-of.js";
 import { notePassedOn, surroundingsOf } from "../../statechart/host.js";
 import { requireHost } from "../../statechart/logic.js";
 import { actorNameOf } from "../../statechart/sender-claims.js";
+import { routerOf } from "../cluster/actors.js";
 import { actorOperation } from "../directory/protocol.js";
 import { declaredKind, durableKindNames } from "../kind/declared-kinds.js";
 import {
@@ -48,9 +49,24 @@ export function post(
   if (isTested) return;
   const sender = actorNameOf(system) ?? host.path;
   if (live !== undefined) return postToLive(host, { kind, id, event, sender }, live, { mayBeDurable });
-  if (message.create !== undefined || declaredKind(kind) !== undefined)
+  if (message.create !== undefined || declaredKind(kind) !== undefined || knowsDurableHost(host, kind))
     return postToDurable(host, { ...message, sender });
-  const own = { kind, id, event: copyOfEvent(event), sender };
+  postToUnknownKind(host, { kind, id, event: copyOfEvent(event), sender }, { mayBeDurable });
+}
+
+/** Asks the node whose outbox `postToDurable` would use. */
+function knowsDurableHost(host: Endpoint, kind: string): boolean {
+  const via = replicaMessengerOf(host)?.node ?? proxyOf(coreOf(host)) ?? host;
+  return routerOf(via, kind).shards > 0;
+}
+
+/** The message may wait until the root has said what the name means, so its event must be a copy. */
+function postToUnknownKind(
+  host: Endpoint,
+  own: LiveMessage,
+  { mayBeDurable }: { readonly mayBeDurable: boolean },
+): void {
+  const { kind, id } = own;
   const asLive: LiveWay = {
     loadSender: async () => (await import("./checked-kind.js")).senderByName(kind),
     send: (liveSender) => postToLive(host, own, liveSender, { mayBeDurable }),
