@@ -15,7 +15,7 @@ import { asLongWait } from "../base/user-context.js";
 import { isSnooze } from "../tasks/worker/snooze.js";
 import { packResult } from "../tasks/client/task-values.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
-import { stores } from "../coordination/store/store.js";
+import { wholeStore } from "../coordination/store/store.js";
 import { retryHintsOf } from "../statechart/stored-error.js";
 import { reportFailure } from "./attempt-failure.js";
 import type { AttemptPort } from "./attempt-port.js";
@@ -80,7 +80,14 @@ export class Attempt {
     this.#mailbox = new Mailbox(this.#port);
     this.#grants = new Grants(this.#port);
     const attempt = { lease, signal, follow: this.#follow };
-    this.#state = new StateInStore({ store: stores(node), group, type: settings.state, stream: id, attempt, within });
+    this.#state = new StateInStore({
+      store: wholeStore(node),
+      group,
+      type: settings.state,
+      stream: id,
+      attempt,
+      within,
+    });
     const target = hasWorkspaces(settings) ? targetOf(line, { group, settings, signal }) : null;
     this.#workspace = target === null ? null : new Workspace(target, options, briefing);
     this.#isCheckpointDue = briefing.isCheckpointDue;

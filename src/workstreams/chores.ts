@@ -6,7 +6,7 @@ import { type Chore, hasWorkspaces, WORKSTREAM_TYPE_PREFIX } from "../../machine
 import { propertyOf, textOf } from "../base/mishaps.js";
 import { awaitAsWork } from "../base/time/manual-clock.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
-import { stores } from "../coordination/store/store.js";
+import { wholeStore } from "../coordination/store/store.js";
 import { tasks } from "../tasks/tasks.js";
 import { targetOf } from "./files/target.js";
 import { type Line, propose, surfaceUnlessOver } from "./line.js";
@@ -127,7 +127,8 @@ export class Chores {
   async #keepHouse(chore: Exclude<Chore, { kind: "run" }>, signal: AbortSignal): Promise<readonly FileConflict[]> {
     const [{ node }, { group, settings }] = [this.#line, chore];
     if (chore.kind === "sweep") {
-      for (const { key } of (await stores(node).list(statePrefix(group))).entries) await stores(node).delete(key);
+      const store = wholeStore(node);
+      for (const { key } of (await store.list(statePrefix(group))).entries) await store.delete(key);
     }
     if (!hasWorkspaces(settings)) return [];
     const target = targetOf(this.#line, { group, settings, signal });

@@ -70,6 +70,7 @@ interface StatePort {
 
 type Signed = Pick<StateChange, "value" | "stream">;
 
+/** `reserved-keys.ts` knows this form, and keeps users away from it. */
 export function statePrefix(group: string): string {
   return `workstreams/${group}/`;
 }

@@ -1,6 +1,7 @@
 /** Wrong options, wrong templates, and every limit. */
 import { expect, it } from "vitest";
-import { parseTemplate, stores, workstreams } from "../../src/services.js";
+import { wholeStore } from "../../src/coordination/store/store.js";
+import { parseTemplate, workstreams } from "../../src/services.js";
 import { inMemory } from "../coordination/engines.js";
 import { failureOf, pair } from "./kit.js";
 import { inVirtualTime } from "./virtual-tree.js";
@@ -125,7 +126,7 @@ it("waits for a worker and for a full board, stays open for more streams, and is
       void group.register({ id: "late", type: "s" });
       expect(Object.keys(await group.converge())).toEqual(["s", "__proto__", "late"]);
       await pause(6_000);
-      expect([await workstreams(shop).list(), (await stores(shop).list()).entries]).toEqual([[], []]);
+      expect([await workstreams(shop).list(), (await wholeStore(shop).list()).entries]).toEqual([[], []]);
     },
     { tasks: { tasksMax: 1 }, workstreams: { endedMs: 5_000 } },
   ));

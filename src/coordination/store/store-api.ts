@@ -83,7 +83,8 @@ export interface StoreWatchOptions {
 
 /**
  * Keys that begin with `ft/` are reserved for the library: writing one is rejected, and lists and watches leave out the
- * keys of runs and checkpoints.
+ * keys of runs and checkpoints. The same holds for the shared state of workstreams, below `workstreams/ID/`, where ID is
+ * a number of 16 digits, with or without a suffix.
  *
  * All but `watch` throw RequestRefusedError (`reason`: `INVALID_KEY`, `VALUE_TOO_LARGE`, `STORE_FULL`, …), NotHostedError, WaitTimeoutError and
  * NodeEndedError; whatever writes throws LeaseLostError, too: then nobody can say whether it was written.

@@ -1,6 +1,6 @@
 /** The store as users get it: without the library's own keys (`reserved-keys.ts`). */
 import { propertyOf } from "../../base/mishaps.js";
-import { checkUserKey } from "./reserved-keys.js";
+import { checkUserKey, groupPrefixOf } from "./reserved-keys.js";
 import type { Store, StoreListOptions, StoreWatchOptions } from "./store-api.js";
 
 /** The store with all keys. */
@@ -20,7 +20,7 @@ export function userStoreOf(store: WholeStore): Store {
       return await store.put(key, value, options);
     },
     async delete(key, options) {
-      checkUserKey(key);
+      checkUserKey(key, "delete");
       return await store.delete(key, options);
     },
     async update(key, change, options) {
@@ -33,7 +33,7 @@ export function userStoreOf(store: WholeStore): Store {
     },
     async list(prefix, options) {
       checkUserKey(prefix);
-      return await store.list(prefix, options, true);
+      return await store.list(prefix, options, groupPrefixOf(prefix) === undefined);
     },
     async history(key, options) {
       checkUserKey(key);
@@ -42,7 +42,7 @@ export function userStoreOf(store: WholeStore): Store {
     health: (options) => store.health(options),
     watch(prefix, options) {
       checkUserKey(prefix);
-      return store.watch(prefix, options, true);
+      return store.watch(prefix, options, groupPrefixOf(prefix) === undefined);
     },
   };
 }
