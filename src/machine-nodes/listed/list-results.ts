@@ -8,9 +8,7 @@
  * LRS3. A finished machine keeps its list, without the children that have not started and that its final step has removed.
  */
 import type { AnyMachineSnapshot } from "xstate";
-import { invalidData } from "../../base/data-checks.js";
 import { list } from "../../base/option-checks.js";
-import { isSparse } from "../../base/sparse-arrays.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import type { ListedChild, ProjectionOptions } from "../../node-api/machine-options.js";
 import { synchronous } from "../synchronous-result.js";
@@ -60,9 +58,7 @@ export class ListResults {
 
   #run(snapshot: AnyMachineSnapshot): unknown {
     const result: unknown = synchronous(this.#options.children?.(snapshot));
-    if (!Array.isArray(result)) return result;
-    if (isSparse(result)) throw invalidData("its result", result, "a list without holes");
-    return this.#copy.of(result);
+    return Array.isArray(result) ? this.#copy.of(result) : result;
   }
 
   /** LRS3 */

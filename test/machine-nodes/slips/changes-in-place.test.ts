@@ -78,3 +78,18 @@ it("follows a list of children, and an entry of it, that is changed in place", a
   const expected = ["ping first", "ping second", "ping second", "start first", "start other", "start second"];
   expect([lives.toSorted(), hq.whichChildren().map(({ id }) => id)]).toEqual([expected, ["a"]]);
 });
+
+it("passes once over a long list that has not changed", async () => {
+  const { world, add } = stage();
+  const list = Array.from({ length: 2_000 }, () => ({ id: "a" }));
+  let reads = 0;
+  Object.defineProperty(list, 1_000, { get: () => (reads++, list[0]) });
+  const { machine, send } = changing({});
+  const supervision = { template: { machine: createMachine({}) } };
+  const hq = add("hq", { machine, machineOptions: { children: () => list }, supervision });
+  await world.run(1_000);
+  reads = 0;
+  send(hq, () => null);
+  await world.run(1_000);
+  expect(reads).toBe(1);
+});
