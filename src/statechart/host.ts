@@ -8,6 +8,8 @@ export interface Gate {
   /** Only a durable actor has these two. While it steps, a message for another one is committed with the step. */
   readonly isStepping?: boolean;
   message?(message: unknown): void;
+  /** Returns the asker's own `replyTo` for the one that a durable actor has got with an idempotency key. */
+  firstAskerOf?(replyTo: string): string | undefined;
 }
 
 /** What takes the events that a node's own machine sends to others. Only a test has a probe. */

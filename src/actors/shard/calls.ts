@@ -1,21 +1,23 @@
 /** Turns a caller's request into a step, whose `done` answers the caller. */
+import type { AnyEventObject } from "xstate";
 import { ActorError, type ActorErrorCode } from "../../base/errors.js";
 import { shortened, surface } from "../../base/mishaps.js";
 import { toFailure } from "../statechart/durable-actor.js";
 import { StepFailure } from "../statechart/step-failure.js";
 import type { Creation } from "../kind/create-option.js";
 import type { ActorView } from "../kind/views.js";
-import { ownReplyTo, type QuestionEntry, questionEntryOf, replyEntryOf } from "./answers/answer-entries.js";
+import { ownReplyTo, replyEntryOf } from "./answers/answer-entries.js";
 import type { KeptAnswers } from "./answers/kept-answers.js";
-import { failureError, type Validated } from "./checks.js";
+import { failureError, keyReusedBy, type Validated } from "./checks.js";
 import { readStorage, type ShardContext, wholeNowMs } from "./context.js";
 import { reportOnDemand } from "./steps/crash-report.js";
+import { isGeneratedKey } from "./steps/generated-key.js";
 import { deletionKey } from "./steps/deletion-key.js";
-import { wasHandled } from "./steps/recent-events.js";
+import { typeUnder, wasHandled } from "./steps/recent-events.js";
 import { isUnknownAndIgnored } from "./steps/ignored-events.js";
 import type { ActorRecord } from "./steps/record.js";
 import type { Stepper } from "./steps/stepper.js";
-import type { Call, Cause, Change } from "./steps/steps.js";
+import type { Call, Cause, Change, QuestionEntry } from "./steps/steps.js";
 import { describePause } from "./steps/supervision.js";
 import { type ExplainExtras, explanationOf, type ForTools, stepsOf, viewOf } from "./views.js";
 import { addressOf, isReply, type Reply, unsendable } from "../../tree/protocol/reply.js";
@@ -35,8 +37,9 @@ export interface Callee {
 
 export function takeCall(context: ShardContext, callee: Callee, call: Call): void {
   const { stepper, keys } = callee;
-  const { key } = call;
+  const { key, question } = call;
   const isDuplicate = key !== undefined && (call.isDuplicate || keys.has(key));
+  if (question !== undefined && !isDuplicate) callee.answers.expect(question);
   const change: Change | ActorError = isDuplicate ? {} : changeOrError(context, callee, call);
   // A duplicate is answered even after a failed event, but must not let the events behind it pass that one.
   call.hasFailed = change instanceof ActorError || call.after?.hasFailed === true;
@@ -44,10 +47,13 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
   const record = change.record === undefined ? stepper.head : change.record;
   const isNew = change.record !== undefined;
-  const { cause, effects, messages, deadLetters, refusals, answer, isHandled, done: afterChange } = change;
-  const repeated = isDuplicate ? questionEntryOf(callee.id, call) : undefined;
-  // A later version of the machine may take a repeat of the event.
-  const isKeyLeftUnused = key !== undefined && isUnknownAndIgnored(context.kind, stepper.head, change);
+  // A later state may take a repeat of the question, and a later version of the machine one of any event.
+  const ignored = question && change.refusals?.find(({ refusal }) => refusal?.[0] === "ASK_IGNORED");
+  const isKeyLeftUnused =
+    ignored !== undefined || (key !== undefined && isUnknownAndIgnored(context.kind, stepper.head, change));
+  const isQuestionKept = question !== undefined && !isDuplicate && !isKeyLeftUnused;
+  const stored = isQuestionKept ? callee.answers.withQuestion(change, question) : change;
+  const { cause, effects, messages, deadLetters, refusals, answer, isHandled, done: afterChange } = stored;
   const done = (): void => {
     afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
@@ -56,10 +62,11 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
       guard(context, call, answerUnapplied(context, callee.id, call, key as string, record !== null));
     else if (record === null && call.type === "get") call.resolve(null);
     else if (record === null) call.reject(missing(context.kind.name, callee.id, call));
-    else if (repeated !== undefined)
-      guard(context, call, answerRepeat(context, callee, call, repeated, answerOf(context, call, record, change)));
+    else if (isDuplicate && question !== undefined)
+      guard(context, call, answerRepeat(context, callee, call, question, answerOf(context, call, record, change)));
+    else if (isDuplicate && call.type === "send") answerDuplicate(context, call, record);
     else if (isKeyLeftUnused)
-      guard(context, call, answerIgnored(context, callee, call, answerOf(context, call, record, change)));
+      guard(context, call, answerIgnored(context, callee, call, answerOf(context, call, record, change), ignored));
     else call.resolve(answerOf(context, call, record, change));
   };
   const isKept = !isDuplicate && !isKeyLeftUnused && (isNew || call.type !== "delete");
@@ -72,7 +79,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     effects,
     messages,
     deadLetters,
-    refusals,
+    refusals: ignored === undefined ? refusals : undefined,
     answer,
     isHandled,
     done,
@@ -121,7 +128,7 @@ function changeFor(context: ShardContext, callee: Callee, call: Call): Change | 
     if (head.pause?.cause === "snapshot") return rejection("ACTOR_PAUSED", `it stays paused: ${head.pause.reason}`);
     return head.pause === null ? {} : checked("its resumption", stepper.resumption(call.argument === true, call.meta));
   }
-  return isReply(call.argument) ? withReply(context, call, call.argument, head) : applyEvent(kind, callee, call, head);
+  return isReply(call.argument) ? withReply(context, call, call.argument, head) : applyEvent(kind, stepper, call, head);
 }
 
 /**
@@ -147,28 +154,26 @@ function withReply(context: ShardContext, { meta, sender }: Call, event: Reply, 
   return { record: { ...head, parked: [...head.parked, stored] } };
 }
 
-function applyEvent(kind: string, { stepper, answers }: Callee, call: Call, head: ActorRecord): Change | ActorError {
+function applyEvent(kind: string, stepper: Stepper, call: Call, head: ActorRecord): Change | ActorError {
   const { id } = head;
   const rejection = (code: ActorErrorCode, reason: string): ActorError => new ActorError({ code, kind, id, reason });
   const given = call.argument as Validated;
   if (typeof given === "string") return rejection("ACTOR_INVALID_EVENT", given);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
   if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${describePause(head)}`);
-  const question = questionEntryOf(id, call);
+  const { question } = call;
   const event = question === undefined ? given : { ...given, replyTo: ownReplyTo({ kind, id }, question) };
   const cause: Cause = { source: "caller", event, meta: call.meta, key: call.key, sender: call.sender };
   const change = stepper.attempt({ type: "event", event }, cause, head);
-  if (change instanceof StepFailure) return failureError(kind, id, `the event ${event.type}`, change);
-  return question === undefined ? change : answers.withQuestion(change, question);
+  return change instanceof StepFailure ? failureError(kind, id, `the event ${event.type}`, change) : change;
 }
 
 /** Adds the creation, and returns the event's change, which the caller must add next. If either fails, nothing changes. */
-function createAndApply(kind: string, callee: Callee, call: Call, { input }: Creation): Change | ActorError {
-  const { id, stepper } = callee;
+function createAndApply(kind: string, { id, stepper }: Callee, call: Call, { input }: Creation): Change | ActorError {
   const created = creation(stepper, call, input);
   if (created instanceof StepFailure) return failureError(kind, id, "its creation", created);
   if (created instanceof ActorError) return created;
-  const change = applyEvent(kind, callee, call, created.record as ActorRecord);
+  const change = applyEvent(kind, stepper, call, created.record as ActorRecord);
   if (change instanceof ActorError) stepper.reset(null);
   else stepper.add({ ...created, isJoined: true });
   return change;
@@ -225,6 +230,7 @@ function answerOf(context: ShardContext, call: Call, record: ActorRecord, change
 
 async function fail(context: ShardContext, callee: Callee, call: Call, error: ActorError): Promise<void> {
   if (call.key !== undefined && !(await hasUnusedKey(context, callee, call, call.key))) return;
+  if (call.question !== undefined) callee.answers.forget(call.question);
   if (error.code !== "ACTOR_UNAVAILABLE") context.observer.count?.("failure");
   call.reject(error);
 }
@@ -241,8 +247,29 @@ async function answerRepeat(
   else call.reject(unavailable(kind.name, id, "its shard has ended", "unknown"));
 }
 
-async function answerIgnored(context: ShardContext, callee: Callee, call: Call, answer: ActorView): Promise<void> {
-  if (await hasUnusedKey(context, callee, call, call.key as string)) call.resolve(answer);
+async function answerIgnored(
+  context: ShardContext,
+  callee: Callee,
+  call: Call,
+  answer: ActorView,
+  refusal: Reply | undefined,
+): Promise<void> {
+  const { key, question } = call;
+  if (!(await hasUnusedKey(context, callee, call, key as string))) return;
+  if (question !== undefined) callee.answers.forget(question);
+  if (question !== undefined && refusal !== undefined) callee.answers.send(callee.id, [question.asker], refusal);
+  call.resolve(answer);
+}
+
+/** A key is stored without its event's type, so only the actor's recent events can show that another type has used it. */
+function answerDuplicate(context: ShardContext, call: Call, record: ActorRecord): void {
+  const key = call.key as string;
+  const event = call.argument as Validated;
+  const type = typeof event === "string" || isGeneratedKey(key) ? undefined : typeUnder(record.recent, key);
+  if (type === undefined || type === shortened((event as AnyEventObject).type, 100))
+    return call.resolve(answerOf(context, call, record, {}));
+  const kind = context.kind.name;
+  call.reject(new ActorError({ code: "ACTOR_KEY_REUSED", kind, id: record.id, reason: keyReusedBy(type) }));
 }
 
 /**

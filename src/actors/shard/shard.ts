@@ -16,6 +16,7 @@ import { definitionsOf } from "../filters/definitions.js";
 import { FilterMarks } from "../filters/filter-marks.js";
 import type { ActorRecord } from "./steps/record.js";
 import { snapshotBytesMax } from "./residents/activation.js";
+import { questionEntryOf } from "./answers/answer-entries.js";
 import { KeptAnswers } from "./answers/kept-answers.js";
 import { leftToNewerHost, unavailable } from "./calls.js";
 import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
@@ -324,6 +325,7 @@ export class Shard {
       signal: this.#controller.signal,
       hasEnded: false,
       end: (cause, reason) => this.#end(cause, reason),
+      firstAskerOf: (replyTo) => this.#answers.firstAskerOf(replyTo),
       sendLocal: (id, incarnation, path, event) =>
         this.#post(id, { type: "local", incarnation, path, event: eventProblem(event) ?? event }),
     };
@@ -367,6 +369,8 @@ export class Shard {
       const left = isEvent ? leftToNewerHost(this.#context, id, (call.argument as AnyEventObject).type) : null;
       if (left !== null) throw left;
       const resident = this.#admit(id);
+      const question = questionEntryOf(id, call);
+      if (question !== undefined) call.question = question;
       if (isEvent) this.#validate(call, resident);
       resident.post(call);
     } catch (error) {

@@ -24,6 +24,8 @@ export function sendReply(system: object, reply: Reply): void {
   if (isToNode && gate === undefined) return postEvent(system, address.path, reply);
   const copy = sendableCopyOf(system, address, reply);
   const isStored = address.path === "" && gate?.isStepping === true;
+  const firstAsker = isStored ? gate.firstAskerOf?.(reply.to) : undefined;
+  if (firstAsker !== undefined) sendReply(system, { ...copy, to: firstAsker });
   if (isStored) return gate.message?.({ ...address.actor, event: copy });
   const deliver = (): void => deliverCopy(system, address, copy);
   if (gate === undefined) deliver();

@@ -1,11 +1,12 @@
 /** An ask with an idempotency key is applied once, and each repeat gets the first reply. */
 import { describe, expect, it } from "vitest";
+import { z } from "zod";
 import { shardOf } from "../../../machines/actors/placement.js";
 import { type ActorKind, actorKind, actors } from "../../../src/actors.js";
 import { reply } from "../../../src/index.js";
 import { decodeEntry, questionEntryOf, queueOf } from "../../../src/actors/shard/answers/answer-entries.js";
 import { machineOf } from "../three-kinds.js";
-import { type Args, HOUR_MS, KINDS, pair, receiverOf, Scene, sendTo } from "./kit.js";
+import { type Args, HOUR_MS, KINDS, pair, receiverOf, replyTo, Scene, sendTo } from "./kit.js";
 
 const keyed = (idempotencyKey: string) => [HOUR_MS, { idempotencyKey }] as const;
 const plain = { from: "plain", to: "durable" } as const;
@@ -72,10 +73,63 @@ it("a repeat gets the reply of an actor that has finished with it, and fails onc
   expect(errors[0]?.message).toContain("it was deleted");
 });
 
-it("a refusal is the first reply", async () => {
-  const { go, got } = await pair(plain);
-  for (const type of ["never", "never", "undeclared", "finish", "finish"]) await go({ type }, ...keyed(type));
-  expect(got).toEqual(["ASK_IGNORED", "ASK_IGNORED", "ASK_IGNORED", "ASK_FAILED", "ASK_FAILED"]);
+it("a repeat of a question that was taken and not answered fails as the first did, and says so", async () => {
+  const { go, got, errors } = await pair(plain);
+  for (const type of ["finish", "finish"]) await go({ type }, ...keyed(type));
+  expect(got).toEqual(["ASK_FAILED", "ASK_FAILED"]);
+  expect(errors[1]?.message).toContain("the first ask with this idempotency key has failed: it has finished");
+});
+
+it("an ignored question leaves its key unused, and hides no reply that the key has", async () => {
+  let isOpen = false;
+  const { go, got } = await pair(plain, { on: { pay: { guard: () => isOpen, actions: reply(replyTo, "paid") } } });
+  for (isOpen of [false, true, false, false]) await go({ type: "pay" }, ...keyed("a"));
+  await go({ type: "undeclared" }, ...keyed("b"));
+  expect(got).toEqual(["ASK_IGNORED", "paid", "paid", "paid", "ASK_IGNORED"]);
+});
+
+it("a machine that no longer declares the event gives a repeat its first reply", async () => {
+  const { scene, world, receiver, go, got } = await pair(plain, { on: { pay: { actions: reply(replyTo, "paid") } } });
+  await go({ type: "pay" }, ...keyed("a"));
+  await scene.settle(receiver.node.stop());
+  await scene.host("next", [actorKind("durable-host", receiverOf([]))]);
+  await go({ type: "pay" }, ...keyed("a"));
+  await world.until(() => got.length === 2, { withinMs: 60_000 });
+  expect(got).toEqual(["paid", "paid"]);
+});
+
+it("a repeat that the schema rejects gets the first reply", async () => {
+  const events = z.looseObject({ type: z.string(), n: z.number().positive() });
+  const { go, got } = await pair(plain, { host: { options: { events } } });
+  for (const n of [1, -1]) await go({ type: "double", n }, ...keyed("a"));
+  expect(got).toEqual([2, 2]);
+});
+
+it("the actor's later events do not overtake its reply", async () => {
+  const both = { actions: [reply(replyTo, "answer"), sendTo("node", "site", { type: "after" })] };
+  const { go, got } = await pair({ from: "node", to: "durable" }, { on: { both } });
+  await go({ type: "both" }, ...keyed("a"));
+  expect(got).toEqual(["answer", "after"]);
+});
+
+it.each(["echo", "pass"])("a reply to %s that is too large to be stored fails its repeat", async (type) => {
+  const pass = {
+    actions: sendTo("node", "third", ({ event }: Args) => ({ type: "large", replyTo: event["replyTo"] })),
+  };
+  const large = { actions: reply(replyTo, "x".repeat(300_000)) };
+  const { scene, go, errors } = await pair(plain, { on: { pass, echo: large } });
+  await scene.place("node", "third", receiverOf([], { large }));
+  for (const _ of [1, 2]) await go({ type }, ...keyed("a"));
+  expect(errors.at(-1)?.message).toMatch(/has failed: its answer cannot be sent: it has \d+ bytes/);
+});
+
+it("a send rejects the key of a recent event of another type", async () => {
+  const { scene, go } = await pair(plain);
+  const send = (type: string) =>
+    scene.settle(actors(scene.root).of("durable-host").send("host", { type, n: 1 }, { idempotencyKey: "a" }));
+  await go({ type: "double", n: 1 }, ...keyed("a"));
+  await expect(send("finish")).rejects.toMatchObject({ code: "ACTOR_KEY_REUSED" });
+  expect(await send("double")).toMatchObject({ isDuplicate: true, value: "open" });
 });
 
 it("a step that fails leaves the key unused", async () => {
@@ -92,7 +146,8 @@ it("fails at once if a send or another type of event has used the key", async ()
   await go({ type: "double", n: 1 }, ...keyed("a"));
   await go({ type: "echo", value: 7 }, ...keyed("a"));
   expect(got).toEqual(["ASK_FAILED", 2, "ASK_FAILED"]);
-  for (const { message } of errors) expect(message).toContain("give it a key of its own");
+  expect(errors[0]?.message).toContain("no reply is stored for it");
+  expect(errors[1]?.message).toContain("the event double has used this idempotency key");
 });
 
 it.each(KINDS)("keeps the reply of a %s to which the question was passed on", async (to) => {
@@ -140,11 +195,11 @@ it("deletes a reply when its key expires, also on the next host, and then takes 
   await go({ type: "double", n: 1 }, ...keyed("a"));
   await scene.settle(receiver.node.stop());
   await scene.host("next", [receiver.kind as ActorKind]);
-  await world.run(250_000);
+  await world.run(450_000);
   await go({ type: "double", n: 2 }, ...keyed("b"));
-  await world.run(250_000);
+  await world.run(450_000);
   await go({ type: "double", n: 3 }, ...keyed("a"));
-  await world.run(250_000);
+  await world.run(450_000);
   expect(got).toEqual([2, 4, 6]);
   for (const queue of ["expiry", ...["a", "b"].map((key) => queueOf(questionOf(key).askId))])
     expect(await storedIn(scene, queue)).toEqual([]);

@@ -3,8 +3,8 @@
  * that points at the actor itself. Every reply then comes back to the shard, also from a machine to which the question
  * was passed on.
  *
- * Each key has a queue in the box `answers`, with an entry for each asker and each reply. The ask's id names that queue,
- * and its rest is derived from the first asker's `replyTo`, so it is as hard to guess.
+ * Each key has a queue in the box `answers`, with an entry for the question and for each reply, and a second one for the
+ * repeats that wait. The ask's id names them, and its rest is derived from the first asker's `replyTo`, so it is as hard to guess.
  */
 import { createHash } from "node:crypto";
 import { decodePayload, encodePayload } from "../../../tree/protocol/payloads/payload.js";
@@ -21,7 +21,7 @@ import {
 import { contains } from "../messages/asks.js";
 import { decodeMessage } from "../messages/messages.js";
 import { isGeneratedKey } from "../steps/generated-key.js";
-import type { Call } from "../steps/steps.js";
+import type { Call, QuestionEntry } from "../steps/steps.js";
 
 const MARK = "kept-";
 /** With the mark, they fill the 36 characters of an ask's id. */
@@ -38,7 +38,7 @@ export interface AnswerEntry {
   readonly reply?: Reply;
 }
 
-export type QuestionEntry = Required<Omit<AnswerEntry, "reply">>;
+type ReplyEntry = Required<Pick<AnswerEntry, "askId" | "reply">>;
 
 /** Returns undefined unless the call is an ask whose caller has given a key. */
 export function questionEntryOf(id: string, { type, key, argument }: Call): QuestionEntry | undefined {
@@ -55,7 +55,7 @@ export function ownReplyTo(actor: AskingActor, { askId }: QuestionEntry): string
 }
 
 /** Returns undefined unless the event replies to an ask with a key. */
-export function replyEntryOf(event: unknown, isOwn: boolean): AnswerEntry | undefined {
+export function replyEntryOf(event: unknown, isOwn: boolean): ReplyEntry | undefined {
   if (!isReply(event)) return undefined;
   const askId = addressOf(event.to)?.askId;
   if (askId?.startsWith(MARK) !== true || askId.length !== MARK.length + QUEUE_LENGTH + SECRET_LENGTH) return undefined;
@@ -66,7 +66,7 @@ export function replyEntryOf(event: unknown, isOwn: boolean): AnswerEntry | unde
 }
 
 /** As `replyEntryOf`, for an encoded message between durable actors. */
-export function replyEntryIn(data: Uint8Array): AnswerEntry | undefined {
+export function replyEntryIn(data: Uint8Array): ReplyEntry | undefined {
   const message = contains(data, REPLY_TO_PREFIX + MARK) ? decodeMessage(data) : null;
   if (message === null) return undefined;
   return replyEntryOf(message.event, message.from.kind === message.to.kind && message.from.id === message.to.id);
@@ -74,6 +74,10 @@ export function replyEntryIn(data: Uint8Array): AnswerEntry | undefined {
 
 export function queueOf(askId: string): string {
   return askId.slice(MARK.length, MARK.length + QUEUE_LENGTH);
+}
+
+export function repeatsQueueOf(askId: string): string {
+  return `${queueOf(askId)}+`;
 }
 
 export function encodeEntry(entry: AnswerEntry): Uint8Array {

@@ -1,5 +1,5 @@
 /**
- * Deletes stored answers when their keys expire. A storage cannot search its queues, so one further queue lists all entries
+ * Deletes stored answers after their keys have expired. A storage cannot search its queues, so one further queue lists all entries
  * of the shard in the order of their commits, each with the number that it has in its key's queue.
  */
 import { decodePayload, encodePayload } from "../../../tree/protocol/payloads/payload.js";
@@ -16,6 +16,11 @@ const INTERVAL_MS = 60_000;
 const BATCH = 500;
 
 type ExpiryRow = readonly [expiresAtMs: number, queue: string];
+
+/** An idle shard purges its keys only once an hour, and a key must not outlast its reply. */
+export function answersMsOf({ keysMs }: { readonly keysMs: number }): number {
+  return keysMs + Math.min(keysMs, 3_600_000) + 2 * INTERVAL_MS;
+}
 
 /** Returns the two messages that store an entry. */
 export function messagesOf({ queue, data }: QueuedAnswer, sequence: number, expiresAtMs: number): StoredMessage[] {
@@ -40,7 +45,7 @@ export class AnswerExpiry {
 
   /** Call it after the commit of an entry. */
   stored(): void {
-    this.#sweepBy(wholeNowMs(this.#context) + this.#context.kind.settings.keysMs);
+    this.#sweepBy(wholeNowMs(this.#context) + answersMsOf(this.#context.kind.settings));
   }
 
   stop(): void {

@@ -91,7 +91,7 @@ export function encodeWithin(
   if (length <= bytesMax || !isReply(message.event)) return encoded;
   return encode({
     ...message,
-    event: unsendable(message.event, `it has ${length} bytes, and the limit is ${bytesMax}`),
+    event: unsendable(message.event, `it has ${length} bytes, and the limit for a stored one is ${bytesMax}`),
   });
 }
 

@@ -26,6 +26,7 @@ export interface Surroundings {
   readonly node?: object | undefined;
   /** A dry run has none, because it calls no listener. */
   readonly logger?: Logger;
+  readonly firstAskerOf?: (replyTo: string) => string | undefined;
   sendLocal(id: string, incarnation: string, path: ActorPath, event: AnyEventObject): void;
 }
 
@@ -80,6 +81,7 @@ export function newActor(around: Surroundings, id: string, incarnation: string, 
     actors: settings.actors,
     publisher,
     node: around.node,
+    firstAskerOf: around.firstAskerOf,
     send: (path, event) => around.sendLocal(id, incarnation, path, event),
     logger: around.logger,
   });

@@ -92,10 +92,18 @@ export function isHandledBy(receipt: number): boolean {
 
 /** Whether the event with this used key was handled, or undefined if it is not among these. */
 export function wasHandled(events: RecentEvents, key: string): boolean | undefined {
-  const [ignored, handled] = [receiptOf(key, false), receiptOf(key, true)];
-  const receipts = decodeRecentEvents(events).map(([, , , , receipt]) => receipt);
-  const found = receipts.findLast((receipt) => receipt === ignored || receipt === handled);
-  return found === undefined ? undefined : found === handled;
+  const receipt = eventUnder(events, key)?.[4];
+  return receipt === undefined ? undefined : isHandledBy(receipt);
+}
+
+/** The type of the event with this used key, or undefined if it is not among these. */
+export function typeUnder(events: RecentEvents, key: string): string | undefined {
+  return eventUnder(events, key)?.[0];
+}
+
+function eventUnder(events: RecentEvents, key: string): Recent | undefined {
+  const receipts = [receiptOf(key, false), receiptOf(key, true)];
+  return decodeRecentEvents(events).findLast(([, , , , receipt]) => receipts.includes(receipt as number));
 }
 
 /** Writes the events as one list. */

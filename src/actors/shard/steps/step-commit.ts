@@ -10,7 +10,7 @@ import type {
   StoredKey,
   StoredMessage,
 } from "../../state/state.js";
-import { ANSWERS, messagesOf } from "../answers/answer-expiry.js";
+import { ANSWERS, answersMsOf, messagesOf } from "../answers/answer-expiry.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { deletionKey } from "./deletion-key.js";
 import { keptMsOf } from "./generated-key.js";
@@ -69,7 +69,7 @@ export class StepCommit implements Commit {
       if (answer !== undefined) {
         const sequence = port.nextAnswer();
         this.counters.set(ANSWERS, sequence);
-        this.messages.push(...messagesOf(answer, sequence, Math.ceil(nowMs + keysMs)));
+        this.messages.push(...messagesOf(answer, sequence, Math.ceil(nowMs + answersMsOf({ keysMs }))));
       }
       if (trims !== undefined) for (const trim of trims) this.#addTrim(trim);
       if (owner === undefined) continue;

@@ -49,6 +49,13 @@ export class PromisedAnswer<Answer> implements Answered {
   });
 }
 
+/** The stored entry of an ask with an idempotency key (`answers/answer-entries.ts`). */
+export interface QuestionEntry {
+  readonly askId: string;
+  readonly asker: string;
+  readonly type: string;
+}
+
 /** A caller's request. */
 export class Call {
   readonly type: CallType;
@@ -66,6 +73,8 @@ export class Call {
   readonly stopwatch: Stopwatch | undefined;
   /** It is applied only if this call has not failed. */
   readonly after: Call | undefined;
+  /** Set only if it is an ask whose caller has given a key. */
+  declare question?: QuestionEntry;
   /** An asynchronous schema has not answered yet. */
   isValidating = false;
   /** The storage has reported the key as used. */
