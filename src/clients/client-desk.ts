@@ -52,13 +52,15 @@ export class ClientDesk implements ChildrenPort {
   readonly links: Children;
   readonly #core: NodeCore;
   readonly #inbox: Inbox;
+  readonly #onLinkChanged: (link: ChildLink) => void;
   readonly #judge: SilenceJudge;
   /** Runs only while there are clients. */
   readonly #alarm = new Alarm(this);
   #dueAtMs = Infinity;
   #hasLeft = false;
 
-  constructor(core: NodeCore, inbox: Inbox) {
+  constructor(core: NodeCore, inbox: Inbox, onLinkChanged: (link: ChildLink) => void) {
+    this.#onLinkChanged = onLinkChanged;
     this.#core = core;
     this.#inbox = inbox;
     this.links = new ClientLinks(core, this, []);
@@ -140,6 +142,7 @@ export class ClientDesk implements ChildrenPort {
   }
 
   linkChanged(link: ChildLink, from: LinkState): void {
+    this.#onLinkChanged(link);
     const core = this.#core;
     const { path, name, link: state } = viewOf(link);
     const fields = { event: "client.changed", path: core.path, client: path, from, state };

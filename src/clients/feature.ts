@@ -8,7 +8,9 @@ import { splitTarget } from "../tree/protocol/path.js";
 import { ClientDesk } from "./client-desk.js";
 
 /** Only a root has one, from its start on. */
-export const clientDesk = perNode((root: NodeParts) => new ClientDesk(root.core, new ChildInbox(root)));
+export const clientDesk = perNode(
+  (root: NodeParts) => new ClientDesk(root.core, new ChildInbox(root), (link) => root.work.lane?.linkChanged(link)),
+);
 
 export const CLIENTS: Feature = {
   began(node) {

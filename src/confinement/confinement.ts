@@ -4,8 +4,8 @@
  * CNF1. A call or request passes only if the grant lists it, or the root's services check it.
  * CNF2. A request to those services travels inside one that carries the grant.
  * CNF3. A confined child cannot hide as an unknown caller.
- * CNF4. The user's calls, the library's calls and its urgent ones each have a queue. A handler here or in a child that
- *      outlives its call keeps the call's place.
+ * CNF4. The user's calls, the library's calls, its urgent ones and the exchanges of streams each have a queue. A handler
+ *      here or in a child that outlives its call keeps the call's place.
  * CNF5. Events carry a header that names the confined child, so that no machine takes them for those of its own node.
  */
 import { forbidden, isInside, type Scope } from "../../machines/grants/grant.js";
@@ -19,6 +19,7 @@ import { CONFINED, MACHINE_SEND } from "../tree/protocol/machine-events.js";
 import { rootOf } from "../tree/protocol/path.js";
 import { encodePayload, payloadBytes } from "../tree/protocol/payloads/payload.js";
 import type { Post } from "../tree/protocol/post.js";
+import { EXCHANGES_MAX, STREAM_EXCHANGE } from "../tree/protocol/stream-names.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { NodeCore } from "../tree/node/core/core.js";
 import { grantOf } from "./grant-of.js";
@@ -39,7 +40,7 @@ export interface ConfinedRequest {
 
 export const confinedContract = contract("ft-confined", 1, { request: operation<ConfinedRequest, unknown>() });
 
-type QueueName = "user" | "library" | "urgent";
+type QueueName = "user" | "library" | "urgent" | "streams";
 
 const FOR_SERVICES = /^ft-(host@1\.(open|renew|propose|ask|leave)|confined@1\.request)$/;
 /** The root believes these reports only about nodes below their sender. */
@@ -67,7 +68,7 @@ export class Confinement implements RequestGate {
       return this.#reject(link, requestId, refused("FORBIDDEN", refusal.message));
     }
     const queue = this.#queueOf(link, queueNameOf(message));
-    queue.callsMax = grant.callsMax;
+    queue.callsMax = grant.callsMax * (message.name === STREAM_EXCHANGE ? EXCHANGES_MAX : 1);
     if (!hasWaited && !queue.admits(requestId)) return this.#wait(link, message, queue);
     queue.running.add(requestId);
     this.#port.dispatch(link, this.#confined(link, scope, message), this.#sinkOf(link, message, queue));
@@ -194,7 +195,7 @@ function refusalOf(scope: Scope, message: FromBelow): Refusal | null {
     if (!isLibraryCall(name)) return refuseHandler(scope, name);
     return name.startsWith(EXITS) ? null : refuseLibraryCall(scope, name);
   }
-  if (isInside(scope, message.path)) return null;
+  if (isInside(scope, message.path) || name === STREAM_EXCHANGE) return null;
   return isLibraryCall(name) ? refuseLibraryCall(scope, name) : refuseCall(scope, message.path);
 }
 
@@ -212,6 +213,7 @@ function isForServices({ kind, name }: FromBelow): boolean {
 /** Renewals of leases are urgent, and must not wait behind the child's own writes. */
 function queueNameOf({ name, urgent }: FromBelow): QueueName {
   if (!isLibraryCall(name)) return "user";
+  if (name === STREAM_EXCHANGE) return "streams";
   return urgent ? "urgent" : "library";
 }
 

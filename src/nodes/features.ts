@@ -6,6 +6,7 @@ import { INSPECTION } from "../inspection/feature.js";
 import { INCIDENTS } from "../inspection/operating/witness.js";
 import { MACHINES } from "../machine-nodes/feature.js";
 import { DIRECT_ROUTES } from "../pools/direct/feature.js";
+import { STREAMS } from "../streams/feature.js";
 import type { Feature } from "../tree/node/node-parts.js";
 
 export const FEATURES: readonly Feature[] = [
@@ -14,6 +15,7 @@ export const FEATURES: readonly Feature[] = [
   CONFINEMENT,
   INCIDENTS,
   INSPECTION,
+  STREAMS,
   DIRECT_ROUTES,
   CLIENTS,
 ];

@@ -22,7 +22,7 @@ const STALL_MS = 1_000;
 const LONG_STALL_MS = 30_000;
 
 export class LineCalls {
-  readonly #onLine: ((line: string) => unknown) | undefined;
+  readonly #onLine: (line: string) => unknown;
   readonly #fail: (error: unknown) => void;
   readonly #pending = new Set<Promise<unknown>>();
   #pendingBytes = 0;
@@ -35,14 +35,14 @@ export class LineCalls {
   #stallTimer: NodeJS.Timeout | null = null;
 
   /** `fail` gets what `onLine` throws or rejects with. */
-  constructor(onLine: ((line: string) => unknown) | undefined, fail: (error: unknown) => void) {
+  constructor(onLine: (line: string) => unknown, fail: (error: unknown) => void) {
     this.#onLine = onLine;
     this.#fail = fail;
   }
 
   call(line: string): void {
     try {
-      const result = this.#onLine?.(line);
+      const result = this.#onLine(line);
       if (result instanceof Promise) this.#follow(result, BYTES_PER_LINE + BYTES_PER_CHARACTER * line.length);
     } catch (error) {
       this.#fail(error);

@@ -9,6 +9,7 @@ import { propertyOf, withCode } from "../base/mishaps.js";
 import { abortSignal, callable } from "../base/option-checks.js";
 import { firstOf } from "../base/shared-listeners.js";
 import { LineCalls } from "./line-calls.js";
+import { LineQueue } from "./line-queue.js";
 import { LINE_LENGTH_MAX, LineReader } from "./line-reader.js";
 import { killGroupWithLease } from "./process-group.js";
 import { environment, known, optionsOf, strings } from "./program-options.js";
@@ -25,7 +26,8 @@ export interface RunProgramOptions {
   /**
    * Gets each line of the standard output. If it throws or rejects, the program is stopped.
    * A line of more than 67,108,864 characters fails the run, but a progress bar of that length is split at a `\r`.
-   * `runProgram` waits for the promises that it returns. Lines wait for them only when memory runs short.
+   * Its calls overlap: `runProgram` waits for the promises that it returns, but the next line does so only when memory
+   * runs short. To slow the program down, use `streamProgram`.
    * @default the output is dropped
    */
   readonly onLine?: (line: string) => unknown;
@@ -42,6 +44,9 @@ interface OpenInput {
   readonly source: Readable;
   close(): void;
 }
+
+/** Takes a program's lines, and may pause its output. */
+type Lines = Pick<LineCalls, "call" | "pace" | "endPacing" | "settled">;
 
 /** From SIGTERM to SIGKILL, in milliseconds. */
 const STOP_MS = 5_000;
@@ -62,23 +67,71 @@ export async function runProgram(
   args: readonly string[] = [],
   options: RunProgramOptions = {},
 ): Promise<void> {
+  known(optionsOf("runProgram", options), ["cwd", "env", "input", "onLine", "signal"]);
   const command = commandOf(program, args, options);
   const failed = new AbortController();
+  const lines = options.onLine && new LineCalls(options.onLine, (error) => failed.abort(error));
+  await run(command, options, lines, failed);
+}
+
+/**
+ * Runs a program as `runProgram` does, and yields the lines of its standard output. The program starts when the loop begins,
+ * and waits while the loop does. Leaving the loop stops the program, and waits until it and its descendants are gone.
+ *
+ * @throws from the loop: as `runProgram` does, after the lines that came before; the signal's reason without them
+ * @example
+ * ```ts
+ * for await (const line of streamProgram("tail", ["-f", "app.log"], { signal })) await write(line);
+ * ```
+ */
+export async function* streamProgram(
+  program: string,
+  args: readonly string[] = [],
+  options: Omit<RunProgramOptions, "onLine"> = {},
+): AsyncGenerator<string, void> {
+  known(optionsOf("streamProgram", options), ["cwd", "env", "input", "signal"]);
+  const command = commandOf(program, args, options);
+  const failed = new AbortController();
+  const lines = new LineQueue();
+  const running = run(command, options, lines, failed);
+  const ended = running.catch(() => {}).then(() => lines.end());
+  const { signal } = options;
+  const forget = signal && whenAborted(signal, () => lines.close());
+  try {
+    for (let taken = await lines.take(); taken.length > 0; taken = await lines.take()) {
+      for (const line of taken) if (signal?.aborted !== true) yield line;
+    }
+    await running;
+    signal?.throwIfAborted();
+  } finally {
+    forget?.();
+    lines.close();
+    failed.abort(new DOMException("the loop has ended", "AbortError"));
+    await ended;
+  }
+}
+
+/** Without `lines`, the output is dropped. An abort of `failed` stops the program. */
+async function run(
+  command: Command,
+  options: RunProgramOptions,
+  lines: Lines | undefined,
+  failed: AbortController,
+): Promise<void> {
   const { signal, forget } = firstOf(failed.signal, options.signal ?? failed.signal);
   const fail = (error: unknown): void => failed.abort(error);
   const input = openInput(options.input ?? "", fail);
-  const lines = new LineCalls(options.onLine, fail);
   try {
     signal.throwIfAborted();
     const lease = leaseOfProgram(options.signal);
     const running = await Program.spawn(command, signal, lease);
-    const onLine = options.onLine && ((line: string): void => lines.call(line));
+    const onLine = lines && ((line: string): void => lines.call(line));
     const onTooLong = (): void => fail(lineTooLong(running.info.name));
     const reader = new LineReader(running.stdout as Readable, onLine, onTooLong);
     if (lease !== undefined) void killWithLease(running, lease);
     const exit = await supervise(running, input, lines, signal);
     await reader.finish();
-    await unlessAborted(lines.settled(), signal);
+    if (lines !== undefined) await unlessAborted(lines.settled(), signal);
     signal.throwIfAborted();
     if (exit.kind !== "normal") throw failureOf(running, exit);
   } finally {
@@ -96,7 +149,6 @@ function commandOf(file: string, args: readonly string[], options: RunProgramOpt
       "the name or path of a program",
       `got a value of type ${typeof file}`,
     );
-  known(optionsOf("runProgram", options), ["cwd", "env", "input", "onLine", "signal"]);
   const { env = {}, input = "", onLine, signal } = options;
   const cwd = directoryOf(options.cwd);
   if (!isWhole(input) && typeof propertyOf(input, Symbol.asyncIterator as never) !== "function")
@@ -132,14 +184,14 @@ function directoryOf(cwd: unknown): string | undefined {
 async function supervise(
   program: Program,
   input: OpenInput,
-  lines: LineCalls,
+  lines: Lines | undefined,
   signal: AbortSignal,
 ): Promise<ChildExit> {
   const { stdin } = program;
   const stdout = program.stdout as Readable;
   if (stdin !== null) input.source.pipe(stdin);
-  lines.pace(stdout);
-  whenAborted(program.ending, () => lines.endPacing());
+  lines?.pace(stdout);
+  whenAborted(program.ending, () => lines?.endPacing());
   let killing: NodeJS.Timeout | undefined;
   let forgetKillRequest: (() => void) | undefined;
   const unsubscribe = whenAborted(signal, () => {
@@ -213,7 +265,7 @@ function isWhole(input: unknown): input is string | Uint8Array {
 
 /** It has the code that `execFile` gives to too much output. */
 function lineTooLong(program: string): Error {
-  const message = `${program} printed a line of more than ${LINE_LENGTH_MAX} characters, which is too long for onLine; write such output to a file`;
+  const message = `${program} printed a line of more than ${LINE_LENGTH_MAX} characters, which is too long to be read; write such output to a file`;
   return withCode(new RangeError(message), "ERR_CHILD_PROCESS_STDIO_MAXBUFFER");
 }
 

@@ -26,6 +26,7 @@ const LAYERS = [
   ["nodes"],
   ["machine-nodes"],
   ["node-api"],
+  ["streams"],
   ["pools"],
   ["events"],
   ["inspection"],

@@ -160,7 +160,7 @@ function callsHere({ core, work }: NodeParts): CallUnderWay[] {
     name: call.name,
     state: call.state === "running" ? "running" : "queued",
     peer: (call.origin === null ? core.commander : call.origin.caller) ?? "",
-    remainingMs: Math.round(call.remainingMs()),
+    remainingMs: call.remainingMs() === Infinity ? null : Math.round(call.remainingMs()),
   }));
 }
 

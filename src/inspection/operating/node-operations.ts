@@ -106,8 +106,8 @@ export interface CallUnderWay {
   readonly state: "running" | "queued" | "sent" | "unsent";
   /** Who calls a handler, or where a call goes; empty if that is not known. */
   readonly peer: string;
-  /** Until its deadline, milliseconds. */
-  readonly remainingMs: number;
+  /** Until its deadline, milliseconds. Null for an open stream, which has none. */
+  readonly remainingMs: number | null;
 }
 
 /** What an operator can do to a node. */

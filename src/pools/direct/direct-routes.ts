@@ -10,7 +10,7 @@ import { isAmongClients } from "../../tree/protocol/client-path.js";
 import { lastToken, parentPath, rootOf } from "../../tree/protocol/path.js";
 import { SELF_ID } from "../../tree/protocol/subjects.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import type { Executor, Invocation } from "../../tree/node/handlers/executor.js";
+import type { Invocation } from "../../tree/node/handlers/executor.js";
 import { isFromAbove } from "../../tree/node/routing/authorization.js";
 import type { Destination } from "../../tree/node/routing/way.js";
 import { MemberSessions, type MemberSessionsPort } from "./member-sessions.js";
@@ -21,7 +21,7 @@ import { takesDirectRoutes } from "./offers.js";
 import { directOffers } from "../../tree/node/core/direct-offers.js";
 
 export interface DirectRoutesPort extends MemberSessionsPort {
-  readonly work: { readonly executor: Executor; wayTo(path: string, name: string): Destination };
+  readonly work: MemberSessionsPort["work"] & { wayTo(path: string, name: string): Destination };
 }
 
 export class DirectRoutes implements RoutePort, Shortcuts {

@@ -1,7 +1,9 @@
 /** Lets a node take direct routes, and serve them. */
+import type { CallTable } from "../../tree/calls/call-table.js";
 import { perNode } from "../../tree/node/feature.js";
 import type { Feature, NodeParts } from "../../tree/node/node-parts.js";
 import { TICKET_REQUEST } from "../../tree/protocol/direct.js";
+import { lastToken, parentPath } from "../../tree/protocol/path.js";
 import { DirectRoutes } from "./direct-routes.js";
 import { takesDirectRoutes } from "./offers.js";
 import { directOffers } from "../../tree/node/core/direct-offers.js";
@@ -28,6 +30,13 @@ export const DIRECT_ROUTES: Feature = {
 /** Takes up the offer of a direct route that an ancestor got for this node, and may not share. */
 export function askForTicket(node: NodeParts, group: string, operation: string): void {
   if (!node.core.isOver) routes.need(node).needRoute(group)?.askForTicket(operation, null);
+}
+
+/** Returns the calls of the direct session with this process of a pool's member, if one is open and answers. */
+export function directCallsTo(node: NodeParts, path: string, boot: string): CallTable | undefined {
+  const route = routes.of(node)?.routeTo(parentPath(path) ?? "");
+  const member = route?.members.find({ id: lastToken(path), boot });
+  return member?.isSilent === false && member.session?.channel ? member.session.calls : undefined;
 }
 
 /** Whether a call in a descendant's name is known to get no direct route, where the descendant itself may get one. */

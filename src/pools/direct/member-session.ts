@@ -7,12 +7,14 @@
  * DS3. Every call is answered once, and STATUS.leaving follows the last answer of a call that started. The repeat of an
  *      answer that reports the end of a late handler does not count as one.
  * DS4. Credit is the number of answered calls plus a fixed window, so that other callers' load never starves a session.
+ * DS5. An exchange of streams needs no ticket. It may be held for seconds, so it counts as answered when it arrives.
  */
 import { idWithin } from "../../tree/calls/call-ids.js";
 import { type Call, type CallSink, type Outcome, refused } from "../../tree/calls/call.js";
 import { isShareable, sharedTicketName } from "../../tree/protocol/direct.js";
 import type { CommandRun, Frame, Message, Ticket, UnknownMessage } from "../../tree/protocol/messages.js";
 import { pathBelow } from "../../tree/protocol/path.js";
+import { STREAM_EXCHANGE } from "../../tree/protocol/stream-names.js";
 import { rememberLatest } from "../../base/remember-latest.js";
 import { Channel, type ChannelPort } from "../../tree/session/channel.js";
 import type { FrameLetter } from "../../tree/session/frame-letter.js";
@@ -23,6 +25,7 @@ import type { NodeCore } from "../../tree/node/core/core.js";
 import type { TicketFault } from "../../tree/node/core/events.js";
 import type { Executor } from "../../tree/node/handlers/executor.js";
 import { isFromAbove, refusalBy } from "../../tree/node/routing/authorization.js";
+import type { Way } from "../../tree/node/routing/way.js";
 import { toAnswer } from "../../tree/node/routing/command-router.js";
 import { isExpired, type TicketVerifier, type VerifiedTicket } from "./tickets.js";
 import { type Outlet, publishFrame } from "../../tree/node/core/publishing.js";
@@ -30,6 +33,7 @@ import { type Outlet, publishFrame } from "../../tree/node/core/publishing.js";
 export interface MemberSessionPort {
   readonly core: NodeCore;
   readonly executor: Executor;
+  readonly lane: Way;
   readonly verifier: TicketVerifier;
   /** Calls of one session that may be unanswered. */
   readonly window: number;
@@ -134,7 +138,7 @@ export class MemberSession implements ChannelPort {
   deliver(message: Message | UnknownMessage): void {
     switch (message.kind) {
       case "command.run":
-        return this.#run(message);
+        return message.name === STREAM_EXCHANGE ? this.#exchange(message) : this.#run(message);
       case "command.cancel":
         return void this.#port.executor.cancel(idWithin(this.connection.caller, message.commandId));
       case "command.ticket":
@@ -174,6 +178,23 @@ export class MemberSession implements ChannelPort {
     const verified = this.#port.verifier.verify(caller, ticket);
     if (verified === null) this.#port.rejectTicket(caller, ticket.name, "invalid");
     else rememberLatest(this.#tickets, ticket.name, verified, TICKETS_MAX);
+  }
+
+  /** DS5 */
+  #exchange(message: CommandRun): void {
+    this.#received++;
+    this.#answered++;
+    const { commandId, deadlineMs } = message;
+    const { caller } = this.connection;
+    const timing = { deadlineAtMs: this.#core.now() + deadlineMs, idempotent: false, minSyncVersion: 0 };
+    const settle = (outcome: Outcome): void => {
+      if (this.#leavingSeq === 0) this.channel.send(toAnswer(commandId, outcome, this.#core.maxBodyBytes()), true); // DS3
+    };
+    const content = { ...toCall(message, caller), ...timing };
+    this.#port.lane.submit(
+      { id: idWithin(caller, commandId), target: "", content, sink: { progress() {}, settle } },
+      "",
+    );
   }
 
   #run(message: CommandRun): void {

@@ -15,13 +15,14 @@ import type { Subscription } from "../../tree/transport/transport.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { TicketFault } from "../../tree/node/core/events.js";
 import type { Executor } from "../../tree/node/handlers/executor.js";
+import type { Way } from "../../tree/node/routing/way.js";
 import { MemberSession, type MemberSessionPort } from "./member-session.js";
 import { isExpired, TicketVerifier } from "./tickets.js";
 import { listenToFrames, outletOf, publishFrame } from "../../tree/node/core/publishing.js";
 
 export interface MemberSessionsPort {
   readonly core: NodeCore;
-  readonly work: { readonly executor: Executor };
+  readonly work: { readonly executor: Executor; needLane(): Way };
   /** Null when the node can work; otherwise why not. */
   refusal(): Outcome | null;
 }
@@ -64,6 +65,10 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
 
   get clock(): Clock {
     return this.core.options.clock;
+  }
+
+  get lane(): Way {
+    return this.#node.work.needLane();
   }
 
   refusal(): Outcome | null {

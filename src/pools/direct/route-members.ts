@@ -54,6 +54,10 @@ export class RouteMembers implements RouteMemberPort {
     this.#reviewAtMs = -Infinity;
   }
 
+  find(process: Pick<ListedMember, "id" | "boot">): RouteMember | undefined {
+    return this.#members.get(keyOf(process));
+  }
+
   lossOf({ boot }: RouteMember): MemberLoss {
     const loss = this.#losses.get(boot) ?? { hasReturned: false };
     rememberLatest(this.#losses, boot, loss, LOSSES_MAX);
@@ -198,7 +202,7 @@ export class RouteMembers implements RouteMemberPort {
   }
 }
 
-function keyOf({ id, boot }: ListedMember): string {
+function keyOf({ id, boot }: Pick<ListedMember, "id" | "boot">): string {
   return `${id} ${boot}`;
 }
 

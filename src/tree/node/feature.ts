@@ -23,7 +23,8 @@ import type { ChildLink } from "./children/child-link.js";
 import type { NodeCore } from "./core/core.js";
 import type { StateChange } from "./core/events.js";
 import type { LineEnd } from "./core/line-end.js";
-import type { PreparedHandler } from "./handlers/executor.js";
+import type { HandlerEnvironment, Invocation, PreparedHandler } from "./handlers/executor.js";
+import type { GeneratorHandler } from "./handlers/generator-handler.js";
 import type { BuiltInContext } from "./routing/built-in-lane.js";
 import type { GatePort, RequestGate } from "./routing/request-gate.js";
 
@@ -93,6 +94,13 @@ export interface NodeFeature<Node> {
   answerForAbsent?(node: Node, call: OutgoingCall, target: string, rejection: Outcome): unknown;
   /** Returns the handler for a call that the node's user does not serve. */
   handler?(node: Node, name: string): PreparedHandler | undefined;
+  /** Returns the result of a call whose handler is an async generator. */
+  generatorCalled?(
+    node: Node,
+    call: GeneratorHandler,
+    invocation: Invocation,
+    environment: HandlerEnvironment,
+  ): unknown;
   /** Returns the link, or the rejection, for a target below this node to which no child leads. */
   linkBesideChildren?(node: Node, target: string): ChildLink | Outcome | undefined;
   /** Returns what checks the calls and requests of the node's children. */

@@ -35,6 +35,8 @@ export interface DispatchPort {
 export interface DispatchTaker {
   completed(value: unknown, dispatch: Dispatch): void;
   uncompleted(status: Uncompleted, error: CommandError, dispatch: Dispatch): void;
+  /** Gets the answer that has crossed the call's cancellation, if it still arrives. */
+  answeredLate?(outcome: Outcome): void;
 }
 
 /** Answers after which the same command may be sent again. */
@@ -129,6 +131,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
 
   /** Aborting the signal settles it as cancelled at once. */
   start(signal?: AbortSignal): void {
+    if (this.#isDone) return;
     if (signal?.aborted === true) return this.abort();
     const { core } = this.#port;
     if (isLoop(core, this.content)) return this.#finish(looping(core.options.hopsMax));
@@ -186,7 +189,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   }
 
   settle(outcome: Outcome): void {
-    if (this.#isDone) return;
+    if (this.#isDone) return this.#taker.answeredLate?.(outcome);
     this.#isUnderWay = false;
     if (outcome.direct === true && this.#mayGoDirect) this.#port.shortcutOffered(this.#address, this, outcome);
     if (outcome.status === "unknown") this.#mayHaveBegun = true;

@@ -1,13 +1,30 @@
 /** Declared handlers made ready for the executor: input validated, context added. */
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
+import { InvalidOptionError } from "../../../base/errors.js";
 import { callable, record, knownKeys } from "../../../base/option-checks.js";
 import { MACHINE_SEND } from "../../protocol/machine-events.js";
+import { STREAM_HEADER } from "../../protocol/stream-names.js";
 import type { Commands, Handler, ValidatedHandler } from "../options/commands.js";
 import type { Contract, ServedOperation, ServiceHandlers } from "../options/contract.js";
 import type { Operation } from "../options/operation.js";
 import { describeIssues, quoteIssues, validate } from "../options/schema-issues.js";
 import { contextOf } from "./call-context.js";
-import { type Handlers, InvalidInput, InvalidResult, type PreparedHandler } from "./executor.js";
+import {
+  type Handlers,
+  InvalidInput,
+  InvalidResult,
+  type Invocation,
+  type PreparedHandler,
+  Refusal,
+} from "./executor.js";
+import { type GeneratorHandler, isAsyncGenerator } from "./generator-handler.js";
+
+type ChunkSchemas = Pick<Operation<never, unknown>, "output" | "received">;
+
+const NO_SCHEMAS: ChunkSchemas = { output: null };
+const NO_GENERATOR =
+  "its handler is no async generator: use call, or write the handler as async function*, with yield* for a stream that it has";
+const NO_STREAM = "its handler is an async generator: read it with streamCall";
 
 const prepared = new WeakMap<Commands, Handlers>();
 const preparedWithMachine = new WeakMap<Commands, Handlers>();
@@ -58,15 +75,47 @@ function prepareAll(commands: Commands): Handlers {
 }
 
 function prepare(command: Handler | ValidatedHandler): PreparedHandler {
-  if (typeof command === "function") {
-    return (input, invocation, environment) => command(input as never, contextOf(invocation, environment));
+  if (typeof command === "function") return prepareRun(command, NO_SCHEMAS);
+  return withInputCheck(prepareRun(command.run.bind(command), NO_SCHEMAS), command.input, null);
+}
+
+function prepareRun(run: Handler, { output, received = null }: ChunkSchemas): PreparedHandler {
+  if (!isAsyncGenerator(run)) {
+    return (input, invocation, environment) => {
+      if (opensStream(invocation)) throw new Refusal("CONTRACT_MISMATCH", NO_GENERATOR);
+      return run(input as never, contextOf(invocation, environment) as never);
+    };
   }
-  const handler: PreparedHandler = async (input, invocation, environment) => {
-    const value = await validate(command.input, input, (issues) => new InvalidInput(issues));
-    return command.run(value as never, contextOf(invocation, environment));
+  const checkChunk = output && ((chunk: unknown) => checkOutput(output, chunk));
+  const invalid = (issues: string): Error => new InvalidInput(`a chunk of send: ${issues}`);
+  const checkReceived = received && ((chunk: unknown) => validate(received, chunk, invalid));
+  return (input, invocation, environment) => {
+    if (!opensStream(invocation)) throw new Refusal("CONTRACT_MISMATCH", NO_STREAM);
+    const generate = ((context: never) => run(input as never, context)) as GeneratorHandler["run"];
+    return environment.generatorCalled({ run: generate, checkChunk, checkReceived }, invocation);
   };
-  schemas.set(handler, { input: command.input, output: null });
+}
+
+function opensStream({ meta }: Invocation): boolean {
+  return meta?.[STREAM_HEADER] !== undefined;
+}
+
+function withInputCheck(
+  run: PreparedHandler,
+  input: StandardSchemaV1,
+  output: StandardSchemaV1 | null,
+): PreparedHandler {
+  const handler: PreparedHandler = async (given, invocation, environment) =>
+    run(await validate(input, given, (issues) => new InvalidInput(issues)), invocation, environment);
+  schemas.set(handler, { input, output });
   return handler;
+}
+
+async function checkOutput(schema: StandardSchemaV1, value: unknown): Promise<unknown> {
+  const result = await schema["~standard"].validate(value);
+  if (result.issues === undefined) return result.value;
+  const [issues, quoted] = [describeIssues(result.issues), quoteIssues(result.issues)];
+  throw new InvalidResult(issues, quoted === issues ? {} : { cause: quoted });
 }
 
 /**
@@ -82,20 +131,20 @@ export function serviceOf<Operations extends Contract>(
   return new Map(
     Object.entries(contract).map(([name, operation]) => {
       const run = callable(`handlers.${name}`, handlers[name]) as unknown as Handler;
+      if (operation.received !== undefined && !isAsyncGenerator(run))
+        throw new InvalidOptionError(`handlers.${name}`, run, "an async generator, because its operation streams");
       return [operation.command, prepareOperation(operation, run)];
     }),
   );
 }
 
-function prepareOperation({ input, output }: Operation<never, unknown, unknown, never>, run: Handler): PreparedHandler {
-  const handler = prepare(input === null ? run : { input, run });
-  if (output === null) return handler;
-  const checked: PreparedHandler = async (given, invocation, environment) => {
-    const result = await output["~standard"].validate(await handler(given, invocation, environment));
-    if (result.issues === undefined) return result.value;
-    const [issues, quoted] = [describeIssues(result.issues), quoteIssues(result.issues)];
-    throw new InvalidResult(issues, quoted === issues ? {} : { cause: quoted });
-  };
+function prepareOperation(operation: Operation<never, unknown, unknown, never>, run: Handler): PreparedHandler {
+  const { input, output } = operation;
+  const unchecked = prepareRun(run, operation);
+  const handler = input === null ? unchecked : withInputCheck(unchecked, input, output);
+  if (output === null || isAsyncGenerator(run)) return handler;
+  const checked: PreparedHandler = async (given, invocation, environment) =>
+    checkOutput(output, await handler(given, invocation, environment));
   schemas.set(checked, { input, output });
   return checked;
 }

@@ -2,8 +2,8 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { InvalidOptionError } from "../../../base/errors.js";
 import { known, positiveInteger, record } from "../../../base/option-checks.js";
-import { assertCommandName, assertSchema, type HandlerContext } from "./commands.js";
-import type { Operation, Signature } from "./operation.js";
+import { assertCommandName, assertSchema, type HandlerContext, type StreamContext } from "./commands.js";
+import type { ChunkOf, Duplex, Operation, ReceivedIn, Signature } from "./operation.js";
 
 type AnySignature = Signature<never, unknown, unknown, never>;
 
@@ -18,9 +18,21 @@ export type ServiceHandlers<Operations extends Contract> = {
     infer Taken,
     infer Returned
   >
-    ? (input: Taken, context: HandlerContext) => Returned | PromiseLike<Returned>
+    ? IsStream<Returned> extends true
+      ? (input: Taken, context: StreamContext<ReceivedIn<Returned>>) => AsyncGenerator<ChunkOf<Returned>, void>
+      : (input: Taken, context: HandlerContext) => Returned | PromiseLike<Returned>
     : never;
 };
+
+/** False for `any` and `never`, which extend every type. */
+type IsStream<Returned> = [Returned] extends [Date & AsyncIterable<unknown>]
+  ? false
+  : [Returned] extends [AsyncIterable<unknown>]
+    ? true
+    : false;
+
+type InputOf<Schema> = Schema extends StandardSchemaV1 ? StandardSchemaV1.InferInput<Schema> : never;
+type OutputOf<Schema> = Schema extends StandardSchemaV1 ? StandardSchemaV1.InferOutput<Schema> : never;
 
 type Named<Signatures> = {
   readonly [Name in keyof Signatures]: Signatures[Name] extends Signature<
@@ -47,6 +59,47 @@ export function operation(): Signature<undefined, undefined>;
  */
 export function operation<Input, Output, Errors = unknown>(): Signature<Input, Output, Input, Output, Errors>;
 /**
+ * Declares a stream in both directions by types. `Received` is the type of the caller's chunks.
+ *
+ * @example
+ * ```ts
+ * operation<{ language: string }, AsyncIterable<string>, unknown, Uint8Array>();
+ * ```
+ */
+export function operation<Input, Output extends AsyncIterable<unknown>, Errors, Received>(): Signature<
+  Input,
+  Duplex<ChunkOf<Output>, Received>,
+  Input,
+  Duplex<ChunkOf<Output>, Received>,
+  Errors
+>;
+/**
+ * Declares a stream by schemas. `output` is that of each of the handler's chunks. `received` is that of each of the caller's,
+ * or null if the caller sends none.
+ *
+ * @throws InvalidOptionError
+ * @example
+ * ```ts
+ * operation({ input: z.string(), output: z.string(), received: null });
+ * ```
+ */
+export function operation<
+  Input extends StandardSchemaV1,
+  Output extends StandardSchemaV1,
+  Received extends StandardSchemaV1 | null,
+  Errors = unknown,
+>(schemas: {
+  readonly input: Input;
+  readonly output: Output;
+  readonly received: Received;
+}): Signature<
+  InputOf<Input>,
+  Duplex<OutputOf<Output>, InputOf<Received>>,
+  OutputOf<Input>,
+  Duplex<InputOf<Output>, OutputOf<Received>>,
+  Errors
+>;
+/**
  * Declares it by schemas (zod, valibot, arktype, any Standard Schema). Input that does not satisfy its schema is refused as
  * INVALID_INPUT before the handler starts; a result that does not fails the call as INVALID_RESULT. Errors are declared by
  * types here, too, after those of the schemas.
@@ -70,13 +123,16 @@ export function operation<Input extends StandardSchemaV1, Output extends Standar
 export function operation(schemas?: {
   readonly input: StandardSchemaV1;
   readonly output: StandardSchemaV1;
+  readonly received?: StandardSchemaV1 | null;
 }): AnySignature {
   if (schemas === undefined) return { input: null, output: null };
-  known("operation", record("operation", schemas), ["input", "output"]);
-  const { input, output } = schemas;
+  known("operation", record("operation", schemas), ["input", "output", "received"]);
+  const { input, output, received } = schemas;
   assertSchema("operation.input", input);
   assertSchema("operation.output", output);
-  return { input, output };
+  if (received === undefined) return { input, output };
+  if (received !== null) assertSchema("operation.received", received);
+  return { input, output, received };
 }
 
 const NAME = /^[A-Za-z][\w-]{0,31}$/;

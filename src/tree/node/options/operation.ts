@@ -5,6 +5,8 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 export interface Signature<Input, Output, Taken = Input, Returned = Output, Errors = unknown> {
   readonly input: StandardSchemaV1 | null;
   readonly output: StandardSchemaV1 | null;
+  /** Only of a stream that is declared by schemas: that of the caller's chunks, or null for none. */
+  readonly received?: StandardSchemaV1 | null;
   /**
    * For the compiler alone: undefined at run time. Where a schema transforms values the handler sees others than the
    * caller: it takes `Taken` and returns `Returned`. `Errors` are the codes with which it may fail, each with its details.
@@ -26,6 +28,20 @@ export interface Operation<Input, Output, Taken = Input, Returned = Output, Erro
 
 /** An operation as its callers see it. */
 export type Callable<Input, Output, Errors = unknown> = Operation<Input, Output, unknown, never, Errors>;
+
+/** The output of an operation that streams, with the type of the chunks that go the other way. */
+export interface Duplex<Chunk, Received> extends AsyncIterable<Chunk> {
+  /** For the compiler alone. */
+  readonly received?: readonly [Received];
+}
+
+export type ChunkOf<Output> = Output extends AsyncIterable<infer Chunk> ? Chunk : never;
+
+export type ReceivedIn<Output> = "received" extends keyof Output
+  ? NonNullable<Output["received" & keyof Output]> extends readonly [infer Received]
+    ? Received
+    : unknown
+  : unknown;
 
 /** The input of an operation, which is inferred from the operation alone. */
 export type Given<Input> = [Input][Input extends unknown ? 0 : never];

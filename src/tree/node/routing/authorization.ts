@@ -2,6 +2,7 @@
 import { type Outcome, refused } from "../../calls/call.js";
 import { callListener } from "../../../base/mishaps.js";
 import { pathBelow } from "../../protocol/path.js";
+import { STREAM_EXCHANGE } from "../../protocol/stream-names.js";
 import type { NodeCore } from "../core/core.js";
 import { DeniedCallers } from "../core/denied-callers.js";
 import type { PassingCall } from "../options/options.js";
@@ -11,7 +12,7 @@ const deniedCallers = new WeakMap<NodeCore, DeniedCallers>();
 /** Null when it may pass; a rule that throws lets nobody pass. */
 export function refusalBy(core: NodeCore, call: PassingCall): Outcome | null {
   const { authorize } = core.options;
-  if (authorize === null) return null;
+  if (authorize === null || call.name === STREAM_EXCHANGE) return null;
   let isAllowed = false;
   const complain = (thrown: unknown): void => core.complain("authorize", thrown);
   const ask = (each: PassingCall): unknown => {

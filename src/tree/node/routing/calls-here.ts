@@ -89,20 +89,21 @@ export class CallsHere implements Way {
   }
 
   #cancel(id: string): void {
-    const outcome = this.#executor.cancel(idWithin(this.#port.core.path, id));
-    if (outcome !== undefined) this.#answer(id, outcome);
+    const ownId = idWithin(this.#port.core.path, id);
+    const outcome = this.#executor.cancel(ownId);
+    if (outcome !== undefined) this.#answer(id, outcome, ownId);
   }
 
   #sinkOf(id: string): CallSink {
     return {
       progress: (value) => this.#calls.progress(id, value),
-      settle: (outcome) => this.#answer(id, outcome),
+      settle: (outcome, ownId) => this.#answer(id, outcome, ownId),
       handlerEnded: () => this.#calls.handlerEnded(id),
     };
   }
 
-  #answer(id: string, outcome: Outcome): void {
-    const handlerRuns = outcome.status !== "completed" && this.#executor.isLate(idWithin(this.#port.core.path, id));
+  #answer(id: string, outcome: Outcome, ownId: string): void {
+    const handlerRuns = this.#executor.isLate(ownId);
     this.#calls.answered(id, outcome, handlerRuns);
   }
 }
