@@ -31,7 +31,8 @@ export class ServedStreams implements ServedLinkPort, ServedStreamPort {
     this.core = node.core;
     this.beatMs = Math.ceil(node.core.options.failureDetector.deadMs / BEATS_PER_DEAD_TIME);
     this.#node = node;
-    addServiceToCore(node.core, { lastAnswers: async () => this.#giveUp() });
+    const giveUp = async (): Promise<void> => this.#giveUp();
+    addServiceToCore(node.core, { lastAnswers: giveUp, lastMessages: giveUp });
   }
 
   get windowBytes(): number {
@@ -94,9 +95,9 @@ export class ServedStreams implements ServedLinkPort, ServedStreamPort {
     for (const id of this.#unopened.keys()) this.redeem(id)?.close(lost(why));
   }
 
-  /** The time of a stop is over. Callers that are told so need not wait until they have missed the node. */
+  /** The time of a stop, or of the end after a failure, is over. Callers that are told so need not wait until they have missed the node. */
   #giveUp(): void {
-    const outcome = lost(`${this.core.path} has stopped before the stream's end`);
+    const outcome = lost(`${this.core.path} has ended before the stream's end`);
     for (const link of this.#links.values()) {
       for (const stream of link.streams.values()) stream.fail(outcome);
       link.flush();

@@ -21,6 +21,7 @@ const BY_SYSTEM: Readonly<Record<string, readonly string[]>> = {
     "tree/node/calls/{cancellation,commands,contracts,deadlines,delivery,fan-out,lost-answers,path-calls,requests,room}",
     "pools/{calls,direct/calls,members,simulation/simulation}",
     "clients/clients",
+    "streams/{streams,ways}",
   ],
   "users' machines, events and asks": [
     "machine-nodes/{events,machine-node,node-children,orderly-stops}",

@@ -95,6 +95,7 @@ const WITH_PROCESSES = files([
   "test/processes/{last-lines,separate-*}.test.ts",
   "test/nodes/server-handover.test.ts",
   "test/operations/{observe/task-counts,telemetry/traces}.test.ts",
+  "test/streams/real-*.test.ts",
   "test/tasks/late-result.test.ts",
   "test/base/time/{batch,long-timers,timing-wheel}.test.ts",
 ]);

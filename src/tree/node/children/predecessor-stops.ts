@@ -5,7 +5,7 @@
  * PST1. The predecessor is told to stop only when the successor has announced itself again after our rejection. A single
  *       announcement may be a late one of a dead process.
  * PST2. The successor is admitted at once when the predecessor has left, does not answer, or has had `handoverMs`.
- * PST3. A child without children that has had calls for a whole second finishes them beside its successor, so that a long call
+ * PST3. A child without children that has had calls or streams for a whole second finishes them beside its successor, so that a long call
  *       holds up no others.
  */
 import { HANDOVER_REASON } from "../../protocol/handover.js";
@@ -90,7 +90,7 @@ export class PredecessorStops {
     const isSilent = link.isLost || (link.isInDoubt && waitedMs >= FIRST_ANSWER_MS);
     const isOverdue = waitedMs >= core.options.handoverMs;
     if (isOverdue && !wait.isConfirmed) return void this.#waits.delete(link);
-    if (link.pending === 0) wait.idleAtMs = core.now();
+    if (link.pending === 0 && !link.exchanges) wait.idleAtMs = core.now();
     const mayOverlap = link.report?.nodes === 1 && core.now() - wait.idleAtMs >= OVERLAP_AFTER_MS; // PST3
     if (isSilent || isOverdue || mayOverlap) return this.#admit(link, wait); // PST2
     if (wait.isConfirmed && core.now() >= wait.toldAtMs + REPEAT_MS) {

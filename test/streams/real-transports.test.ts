@@ -1,0 +1,93 @@
+/** Streams over NATS, PostgreSQL and the channels of processes and threads. */
+import { randomBytes } from "node:crypto";
+import { PassThrough } from "node:stream";
+import { expect, it, onTestFinished } from "vitest";
+import {
+  childProcess,
+  createNode,
+  memoryTransport,
+  type Node,
+  pool,
+  streamCall,
+  type Transport,
+  workerThread,
+} from "../../src/index.js";
+import { connectNats } from "../../src/nats.js";
+import { postgresTransport } from "../../src/postgres.js";
+import { programUrl } from "../processes/program-url.js";
+import { PATIENCE_MS } from "../support/patience.js";
+import { startNatsServer } from "../support/servers/nats-server.js";
+import { findPostgres, startPostgres } from "../support/servers/postgres.js";
+import { collect, source, streamOf, upTo } from "./kit.js";
+
+const within = { timeoutMs: PATIENCE_MS };
+const chunks = upTo(300).map((number) => (number % 50 === 0 ? randomBytes(60_000) : number));
+
+async function expectEchoAcrossTree(connect: () => Promise<Transport>): Promise<void> {
+  const ends: (() => Promise<void>)[] = [];
+  await using _ends = {
+    async [Symbol.asyncDispose]() {
+      for (const end of ends.toReversed()) await end();
+    },
+  };
+  const join = async (path: string, options: object): Promise<Node> => {
+    const transport = await connect();
+    ends.push(() => transport.close());
+    const node = createNode({ path, transport, logger: "silent", ...options });
+    ends.push(() => node.stop());
+    await node.start();
+    return node;
+  };
+  await join("shop", { children: [pool("models", { direct: true })] });
+  await join("shop.models.a", { commands: source().commands });
+  const gateway = await join("shop.gateway", {});
+  await gateway.until("SYNCHRONIZED", within);
+  const echo = () => collect(streamCall(gateway, "shop.models", "echo", null, { send: streamOf(chunks), ...within }));
+  for (const _ of upTo(2)) expect(await Promise.all([echo(), echo()])).toEqual([chunks, chunks]);
+}
+
+it("streams to a pool's member over NATS", async () => {
+  const server = await startNatsServer();
+  onTestFinished(() => server.stop());
+  await expectEchoAcrossTree(() => connectNats({ servers: server.url, tree: "shop" }));
+});
+
+it("streams to a pool's member over PostgreSQL", async () => {
+  await using server = await startPostgres(await findPostgres());
+  const options = { connectionString: server.connectionString, tree: "shop", secret: "s".repeat(32) };
+  await expectEchoAcrossTree(() => postgresTransport(options));
+});
+
+async function parentOf(starter: typeof childProcess | typeof workerThread) {
+  const { seen, commands } = source();
+  const children = [{ id: "a", start: starter(programUrl("streaming.mjs")), startTimeoutMs: PATIENCE_MS }];
+  const options = { transport: memoryTransport(), logger: "silent", detection: "fast" } as const;
+  const shop = createNode({ path: "shop", ...options, commands, children });
+  onTestFinished(() => shop.stop());
+  await shop.start();
+  await shop.until("SYNCHRONIZED", within);
+  return { shop, seen };
+}
+
+it.each([
+  ["process", childProcess],
+  ["thread", workerThread],
+])("streams to a child in a %s", async (_, starter) => {
+  const { shop } = await parentOf(starter);
+  expect((await collect(streamCall(shop, "shop.a", "echo", null, { send: streamOf(chunks) }))).slice(1)).toEqual(
+    chunks,
+  );
+});
+
+it("fails the loop when the handler's process is killed", async () => {
+  const { shop } = await parentOf(childProcess);
+  const stream = streamCall<number>(shop, "shop.a", "echo", null, { send: new PassThrough() });
+  process.kill((await stream.next()).value as number, "SIGKILL");
+  expect(await collect(stream)).toEqual(["unknown EXECUTOR_LOST"]);
+});
+
+it("closes the generator when the caller's process is killed", async () => {
+  const { shop, seen } = await parentOf(childProcess);
+  process.kill(await shop.call<number>("shop.a", "subscribe"), "SIGKILL");
+  await expect.poll(() => seen.ends, { timeout: PATIENCE_MS }).toEqual(["the caller has fallen silent"]);
+});
