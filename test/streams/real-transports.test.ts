@@ -21,7 +21,7 @@ import { findPostgres, startPostgres } from "../support/servers/postgres.js";
 import { collect, source, streamOf, upTo } from "./kit.js";
 
 const within = { timeoutMs: PATIENCE_MS };
-const chunks = upTo(300).map((number) => (number % 50 === 0 ? randomBytes(60_000) : number));
+const chunks = upTo(300).map((number) => (number % 50 === 0 ? randomBytes(30_000).toString("hex") : number));
 
 async function expectEchoAcrossTree(connect: () => Promise<Transport>): Promise<void> {
   const ends: (() => Promise<void>)[] = [];
