@@ -15,6 +15,7 @@ import { toTable } from "./harness/table.js";
 const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers] [--part NAME,…]
        npm run bench -- builds [--against FOLDER] …   compares two builds; its ratios have 95% confidence intervals
        npm run bench -- service [--against FOLDER] [--profile FOLDER] …
+       npm run bench -- commands --part streams [--profile FOLDER] …
        npm run bench -- all      measures and saves every benchmark; with --smoke, saves nothing
        npm run bench -- report   regenerates docs/reference/performance.md from the saved results
 
@@ -92,9 +93,10 @@ function checkAgainst({ against, name, save: isSaved }: Arguments): void {
     throw new UsageError(`--against must be the folder of a built fractal-tree, got ${JSON.stringify(against)}`);
 }
 
-function checkProfile({ profile, name, save: isSaved }: Arguments): void {
+function checkProfile({ profile, name, part, save: isSaved }: Arguments): void {
   if (profile === undefined) return;
-  if (name !== "service") throw new UsageError("--profile is only for the benchmark service");
+  if (name !== "service" && !(name === "commands" && part === "streams"))
+    throw new UsageError("--profile is only for the benchmark service, and for commands --part streams");
   if (isSaved) throw new UsageError("the figures of --profile include the profiler, so they cannot be saved");
 }
 

@@ -33,7 +33,7 @@ export const builds: Bench = {
   parts: WORKLOADS.map(({ name }) => name),
   notes: [
     `The other build is release ${PREVIOUS_VERSION}, built from commit ${PREVIOUS} with this build's dependencies. A ratio is the geometric mean over the runs, with its 95% confidence interval.`,
-    "CPU time and allocation are those of one call, task, event or step, including the warm-up. The CPU time includes the server's. Both builds share one core, so only the ratios are meaningful.",
+    "CPU time and allocation are those of one call, ask, task, event or step, including the warm-up. The CPU time includes the server's. Both builds share one core, so only the ratios are meaningful.",
     "The latency is the mean time from create to the result of one task at a time, on a replica that is not the root. The rate is that of tasks in bulk. PostgreSQL has fsync only for these two, and never autovacuum.",
     "--operations sets the size of a slice, and should be a multiple of 20.",
   ],

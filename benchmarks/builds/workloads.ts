@@ -1,4 +1,5 @@
 /** The fixed work on which two builds are compared. It may use only what the previous release also has. */
+import type { Node, NodeOptions } from "fractal-tree";
 import type { App, AppOptions } from "fractal-tree/app";
 import { PATIENCE_MS } from "../app/remote.js";
 import { CHAIN, TUNED_WORKER } from "../app/throughput.js";
@@ -37,6 +38,8 @@ const REPLICAS = { server: "PostgreSQL", processes: 2 } as const;
 export const WORKLOADS: readonly Workload[] = [
   { name: "calls-1", measures: "CPU", ...NODES, slices: 60, operations: 100, open: (each) => openCalls(each, 1) },
   { name: "calls-128", measures: "CPU", ...NODES, slices: 60, operations: 1_280, open: (each) => openCalls(each, 128) },
+  { name: "asks-1", measures: "CPU", ...NODES, slices: 40, operations: 100, open: (each) => openAsks(each, 1) },
+  { name: "asks-128", measures: "CPU", ...NODES, slices: 40, operations: 640, open: (each) => openAsks(each, 128) },
   { name: "tasks", measures: "CPU", ...REPLICAS, slices: 20, operations: 1_000, open: openTasks },
   // With two replicas, the batches of events differ too much from run to run.
   { name: "events", measures: "CPU", ...REPLICAS, processes: 1, slices: 25, operations: 400, open: openEvents },
@@ -52,18 +55,46 @@ const FAILOVER_MS = 60_000;
 
 async function onlyServe(): Promise<void> {}
 
-async function openCalls({ folder, serverUrl, name, isFirst }: ProcessSettings, inFlight: number): Promise<RunSlice> {
+async function openCalls(settings: ProcessSettings, inFlight: number): Promise<RunSlice> {
+  const node = await openNode(settings, { commands: { echo: (input) => input } });
+  if (settings.isFirst) return onlyServe;
+  return (operations) => repeat(operations, inFlight, () => node.command("worker", "echo", PAYLOAD));
+}
+
+async function openAsks(settings: ProcessSettings, inFlight: number): Promise<RunSlice> {
+  const { machineAt, reply } = await load(settings.folder, "fractal-tree");
+  const { createMachine } = await load(settings.folder, "xstate");
+  const machine = createMachine({
+    types: {} as { events: { type: "echo"; input: unknown; replyTo: string } },
+    on: {
+      echo: {
+        actions: reply(
+          ({ event }) => event.replyTo,
+          ({ event }) => event.input,
+        ),
+      },
+    },
+  });
+  const node = await openNode(settings, { machine });
+  if (settings.isFirst) return onlyServe;
+  const worker = machineAt(node, `${settings.name}.worker`);
+  return (operations) => repeat(operations, inFlight, () => worker.ask({ type: "echo", input: PAYLOAD }));
+}
+
+/** The first process runs the child `worker` with these options, and the second one runs its parent. */
+async function openNode(
+  { folder, serverUrl, name, isFirst }: ProcessSettings,
+  worker: Pick<NodeOptions, "commands" | "machine">,
+): Promise<Node> {
   const { createNode } = await load(folder, "fractal-tree");
   const { connectNats } = await load(folder, "fractal-tree/nats");
   const transport = await connectNats({ servers: serverUrl, tree: name });
-  if (isFirst) {
-    await createNode({ path: `${name}.worker`, transport, commands: { echo: (input) => input } }).start();
-    return onlyServe;
-  }
-  const node = createNode({ path: name, transport, children: [{ id: "worker" }] });
+  const node = isFirst
+    ? createNode({ path: `${name}.worker`, transport, ...worker })
+    : createNode({ path: name, transport, children: [{ id: "worker" }] });
   await node.start();
-  await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
-  return (operations) => repeat(operations, inFlight, () => node.command("worker", "echo", PAYLOAD));
+  if (!isFirst) await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  return node;
 }
 
 async function openTasks(settings: ProcessSettings): Promise<RunSlice> {

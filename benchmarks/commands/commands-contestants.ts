@@ -1,6 +1,6 @@
 /** Whom the benchmark `commands` compares: how each of them is called, and who answers, in another process. */
 import { connect, type ConnectionOptions } from "@nats-io/transport-node";
-import { createNode } from "fractal-tree";
+import { createNode, type Node, type NodeOptions } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { pack, unpack } from "msgpackr";
 import { Batches } from "../harness/batches.js";
@@ -16,18 +16,26 @@ interface Contestant {
   caller(servers: string): Promise<Call>;
 }
 
+/** Starts the node `bench.worker`. */
+export async function startWorker(servers: string, commands: NonNullable<NodeOptions["commands"]>): Promise<void> {
+  const transport = await connectNats({ servers, tree: "bench" });
+  await createNode({ path: "bench.worker", transport, commands }).start();
+}
+
+/** Starts the parent of `bench.worker`, and waits for that child. */
+export async function startParent(servers: string): Promise<Node> {
+  const transport = await connectNats({ servers, tree: "bench" });
+  const node = createNode({ path: "bench", transport, children: [{ id: "worker" }] });
+  await node.start();
+  await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  return node;
+}
+
 /** A command of ours. */
 const COMMAND: Contestant = {
-  async answer(servers) {
-    const transport = await connectNats({ servers, tree: "bench" });
-    const commands = { echo: (input: unknown) => input };
-    await createNode({ path: "bench.worker", transport, commands }).start();
-  },
+  answer: (servers) => startWorker(servers, { echo: (input: unknown) => input }),
   async caller(servers) {
-    const transport = await connectNats({ servers, tree: "bench" });
-    const node = createNode({ path: "bench", transport, children: [{ id: "worker" }] });
-    await node.start();
-    await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+    const node = await startParent(servers);
     return () => node.command("worker", "echo", PAYLOAD);
   },
 };

@@ -14,6 +14,7 @@ import { forkProgram, type Program, together } from "../harness/child-process.js
 import { BASELINE, CANDIDATE, CONTESTANTS, FLOOR, PEER } from "./commands-contestants.js";
 import type { Load } from "./commands-load.js";
 import { measureOverhead, OVERHEAD_BASELINES } from "./overhead.js";
+import { measureStreams, STREAM_BASELINES, STREAM_GOALS } from "./streams.js";
 import { installPeers } from "../peers/moleculer.js";
 
 const closedLoop = (inFlight: number): Load => ({ label: `${inFlight} in flight`, inFlight, isStaggered: false });
@@ -30,21 +31,24 @@ export const commands: Bench = {
   long: { runs: 15, warmUps: 6 },
   smokeOperations: 20,
   baseline: BASELINE,
-  comparedWith: OVERHEAD_BASELINES,
-  parts: ["echo", "overhead"],
-  goals: { [`${CANDIDATE}, 1 in flight, p50`]: { is: "<=", limit: 1, against: BASELINE } },
+  comparedWith: { ...OVERHEAD_BASELINES, ...STREAM_BASELINES },
+  parts: ["echo", "overhead", "streams"],
+  goals: { [`${CANDIDATE}, 1 in flight, p50`]: { is: "<=", limit: 1, against: BASELINE }, ...STREAM_GOALS },
   notes: [
     "`publish, one inbox`: one subscription for all answers and a Map of who waits, with no deadline, validation or failure. `publish of batches` does so with one publish for 64 calls, and is the floor.",
     "`staggered`: callers await up to three promises or up to three turns of the event loop between two commands, the same draws for all.",
-    "Moleculer uses JSON, the faster one of its serializers.",
+    "For calls, Moleculer uses JSON, the faster one of its serializers. For streams of bytes, it uses CBOR.",
     "In the part `overhead`, each of 16 leaves in four processes has one waiting task at a time, so nothing hides the round trip. Plain requests are its floor.",
+    "In the part `streams`, rates and CPU times are for chunks, and include the opening of their streams. `CPU` is that of the producer and the consumer, without the server's. `lone delay` is one way for a chunk of 100 bytes, after a pause of 2 ms.",
   ],
   stage,
 };
 
 async function stage(options: BenchOptions, measure: Measure): Promise<void> {
-  if (options.part !== "overhead") await measureEcho(options, measure);
-  if (options.part !== "echo") await measureOverhead(options, measure);
+  const isWanted = (part: string): boolean => (options.part ?? part) === part;
+  if (isWanted("echo")) await measureEcho(options, measure);
+  if (isWanted("overhead")) await measureOverhead(options, measure);
+  if (isWanted("streams")) await measureStreams(options, measure);
 }
 
 async function measureEcho({ length, operations, peers }: BenchOptions, measure: Measure): Promise<void> {

@@ -18,7 +18,7 @@ export interface BenchOptions {
   readonly part?: string | undefined;
   /** The folder of the build that `builds` or `service` compares with. @default the previous release */
   readonly against?: string | undefined;
-  /** The folder into which `service` writes CPU profiles. @default none are taken */
+  /** The folder into which `service` or the part `streams` of `commands` writes CPU profiles. @default none are taken */
   readonly profile?: string | undefined;
 }
 
