@@ -1,6 +1,7 @@
 /** The fixed work on which two builds are compared. It may use only what the previous release also has. */
 import type { Node, NodeOptions } from "fractal-tree";
 import type { App, AppOptions } from "fractal-tree/app";
+import type { AnyStateMachine } from "xstate";
 import { PATIENCE_MS } from "../app/remote.js";
 import { CHAIN, TUNED_WORKER } from "../app/throughput.js";
 import { PAYLOAD } from "../harness/payload.js";
@@ -84,7 +85,7 @@ async function openAsks(settings: ProcessSettings, inFlight: number): Promise<Ru
 /** The first process runs the child `worker` with these options, and the second one runs its parent. */
 async function openNode(
   { folder, serverUrl, name, isFirst }: ProcessSettings,
-  worker: Pick<NodeOptions, "commands" | "machine">,
+  worker: Pick<NodeOptions, "commands"> | { readonly machine: AnyStateMachine },
 ): Promise<Node> {
   const { createNode } = await load(folder, "fractal-tree");
   const { connectNats } = await load(folder, "fractal-tree/nats");
