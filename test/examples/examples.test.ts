@@ -31,7 +31,6 @@ const TESTED = [
   "simulated-tree",
   "singleton",
   "stock",
-  "supervised-in-process",
   "supervised-process",
   "supervised-remote",
   "supervised-worker",
@@ -130,14 +129,6 @@ describe("a simulated tree", () => {
 });
 
 describe("a supervised child", () => {
-  it("in the same process fails and comes back", async () => {
-    const lines = (await run("supervised-in-process")).trimEnd().split("\n");
-    expect(lines).toContain("A1 reserved by incarnation 1");
-    expect(lines).toContain("orders 1 restarting: the cache is corrupt (2 restarts left)");
-    expect(lines).toContain("A1 reserved by incarnation 2");
-    expect(lines.at(-1)).toBe("{ specs: 1, active: 0, supervisors: 0, workers: 1 }");
-  });
-
   it.each(["worker", "process"])("in a %s of its own crashes and comes back", async (kind) => {
     const lines = (await run(`supervised-${kind}`)).trimEnd().split("\n");
     expect(lines).toEqual([

@@ -19,7 +19,7 @@ import { prometheusMetrics } from "fractal-tree/prometheus";
 import { openTelemetryMetrics, openTelemetryTraces } from "fractal-tree/opentelemetry";
 import { memberPath, nodeOperations, pool, poolAt, serveHealth } from "fractal-tree";
 import { ask, reply, type ReplyTo } from "fractal-tree";
-import { callTree, executable, runProgram, machineAt, nodeChildren, nodeOf, sendToNode } from "fractal-tree";
+import { callTree, executable, runProgram, machineAt, nodeChildren, nodeOf, sendToNode, streamCall, streamProgram } from "fractal-tree";
 import { mergers } from "fractal-tree/machines";
 import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, variable, workflows, workSteps } from "fractal-tree/workflows";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
@@ -33,10 +33,14 @@ import { stepType, workflow } from "fractal-tree/workflows";
 import { eventTimeMs, stepTimeMs } from "fractal-tree/actors";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { setup } from "xstate";
+import { z } from "zod";
 declare const node: Node;
 declare const commands: Commands;
 declare const order: StandardSchemaV1<{ sku: string }>;
 declare const reservation: StandardSchemaV1<{ reserved: number }>;
+declare const signal: AbortSignal;
+declare function write(text: string): Promise<void>;
+const models = contract("models", 1, { answer: operation<string, AsyncIterable<string>>() });
 `;
 
 async function examplesIn(file: string): Promise<readonly string[]> {
