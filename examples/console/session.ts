@@ -12,7 +12,11 @@ interface Client {
   send(frame: Frame): Promise<void>;
 }
 
-// Lines go straight to the client. As events they could not slow the program, because a machine never makes a sender wait.
+interface Connection {
+  readonly client: Client;
+}
+
+// Lines go straight to the client, because events could not slow the program.
 const output = fromPromise<void, Client>(async ({ input: client, system, signal }) => {
   for await (const line of streamCall(nodeOf(system), WORKERS, program.run, undefined, { signal })) {
     await client.send({ line });
@@ -20,7 +24,7 @@ const output = fromPromise<void, Client>(async ({ input: client, system, signal 
 });
 
 export const machine = setup({
-  types: {} as { input: { client: Client }; context: { client: Client }; events: { type: "start" } | { type: "stop" } },
+  types: { input: {} as Connection, context: {} as Connection, events: {} as { type: "start" } | { type: "stop" } },
   actors: { output },
   actions: { tell: ({ context }, status: Status) => void context.client.send({ status }) },
 }).createMachine({

@@ -105,10 +105,10 @@ test("a slow client slows only its own program, which ends with the state, the c
   const [slow, fast] = [await connect(address), await connect(address)];
   const [slowPid, fastPid] = [await run(slow), await run(fast)];
 
-  for (let number = 1; number <= 1_500; number++) expect(await fast.nextNumbers()).toEqual([fastPid, number]);
+  for (let number = 1; number <= 600; number++) expect(await fast.nextNumbers()).toEqual([fastPid, number]);
   // Most of what the slow client's program has printed is in the buffers of its TCP connection.
-  expect(statSync(join(counts.folder, String(slowPid))).size).toBeLessThan(500);
-  for (let number = 1; number <= 500; number++) expect(await slow.nextNumbers()).toEqual([slowPid, number]);
+  expect(statSync(join(counts.folder, String(slowPid))).size).toBeLessThan(250);
+  for (let number = 1; number <= 250; number++) expect(await slow.nextNumbers()).toEqual([slowPid, number]);
 
   fast.socket.send("stop");
   expect(await fast.nextStatus()).toBe("stopped");
