@@ -35,7 +35,8 @@ type Creation<Input> = undefined extends Input
     ? { readonly input?: Input }
     : { readonly input: Input };
 
-interface DurableOptions<Input> {
+interface DurableReceiver<Input> {
+  /** Creates the actor if it does not exist. */
   readonly create?: Creation<Input>;
   /** A repeat with the same key applies nothing, and gets the first reply. A durable actor's own asks take none. */
   readonly idempotencyKey?: string;
@@ -43,9 +44,9 @@ interface DurableOptions<Input> {
 
 /** Only a durable kind has a version. */
 type ReceiverFor<To> = To extends string
-  ? { readonly id?: string } & DurableOptions<unknown>
+  ? { readonly id?: string } & DurableReceiver<unknown>
   : To extends { readonly version: string; readonly machine: infer Machine extends AnyStateMachine }
-    ? { readonly id: string } & DurableOptions<InputFrom<Machine>>
+    ? { readonly id: string } & DurableReceiver<InputFrom<Machine>>
     : { readonly id: string; readonly create?: undefined; readonly idempotencyKey?: undefined };
 
 type InputOfAsk<To, Type> = ReceiverFor<To> & {
