@@ -1,7 +1,14 @@
 /** What a run's user would see, outside of all processes. A _harm_ is a broken promise of a deploy. */
 import type { Clock, Logger } from "../../../src/index.js";
+import type { StreamRule } from "../streams/rules.js";
 
-export type Rule = "events-arrive" | "requests-are-answered" | "work-runs-alone" | "log-is-quiet" | "deploy-ends";
+export type Rule =
+  | StreamRule
+  | "events-arrive"
+  | "requests-are-answered"
+  | "work-runs-alone"
+  | "log-is-quiet"
+  | "deploy-ends";
 
 export interface Harm {
   readonly rule: Rule;
@@ -69,7 +76,7 @@ export class Books {
     stream.latest = Math.max(stream.latest, number);
   }
 
-  /** Books a call or an ask, which must be answered with its own id. `settle` takes the answer or the error. */
+  /** Books a call, an ask or a stream, which must be answered with its own id. `settle` takes the answer or the error. */
   begins(what: string): {
     readonly id: number;
     readonly settle: (outcome: unknown) => void;

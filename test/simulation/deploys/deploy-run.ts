@@ -23,8 +23,12 @@ export async function simulateChosenBuild(seed: number): Promise<DeployReport> {
   return await simulateDeploy((await chosen).api, seed);
 }
 
-/** `recoveryMs` is the longest wait of a call or an ask. */
-export async function simulateDeploy(api: Library, seed: number, program = programOf(seed)): Promise<DeployReport> {
+/** `recoveryMs` is the longest wait of a call, an ask or a stream. */
+export async function simulateDeploy(
+  api: Library,
+  seed: number,
+  program = programOf(seed, { hasStreams: "streamCall" in api }),
+): Promise<DeployReport> {
   const deployed = await run(api, program, seed, async (processes) => {
     for (const replacement of program.deploy) await processes.replace(replacement);
   });
@@ -58,6 +62,7 @@ async function run(
   books.isOpen = false;
   await world.run(SETTLING_MS);
   books.close();
+  processes.streams.close();
   return { books, forMs, steps: world.clock.steps };
 }
 

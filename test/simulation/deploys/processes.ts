@@ -16,6 +16,7 @@ import {
   type Replacement,
   ROOT,
 } from "./program.js";
+import { Streams } from "./streams.js";
 
 type TreeOptions = Parameters<Library["createNode"]>[0];
 
@@ -38,6 +39,7 @@ const NEWS_MS = 10;
 export class Processes {
   readonly world: SimulatedWorld;
   readonly books: Books;
+  readonly streams: Streams;
   readonly #api: Library;
   readonly #program: Program;
   readonly #storage: SlowStorage;
@@ -49,6 +51,7 @@ export class Processes {
     this.#program = program;
     this.world = new SimulatedWorld({ seed });
     this.books = new Books(this.world.clock);
+    this.streams = new Streams(api, this.books, this.world.clock, seed);
     this.#storage = new SlowStorage(api.memoryLog({ clock: this.world.clock }));
     for (const place of program.places.filter(isReplaceable)) this.#start(place);
     this.#startClient();
@@ -120,7 +123,7 @@ export class Processes {
       path: place.kind === "member" ? `${parentOf(place.path)}.${boot.name}` : place.path,
       ...here,
       logger: this.books.loggerOf(boot.name),
-      commands: commandsOf(around, () => node),
+      commands: { ...commandsOf(around, () => node), ...this.streams.commandsOf(boot.name) },
       children: children.flatMap((child) => this.#specsOf(child, boot, here)),
       ...(place.hasMachine && { machine: machineOf(around, place) }),
       ...this.#listOf(children, around),
@@ -159,7 +162,7 @@ export class Processes {
     const isReady = (): boolean =>
       from === CLIENT || (boot.node?.health.ready === true && (endpoint as Node).health.ready);
     for (const [index, flow] of this.#program.flows.entries()) {
-      if (flow.from !== from || !(flow.kind in REQUESTS)) continue;
+      if (flow.from !== from || !(flow.kind in REQUESTS || flow.kind === "stream")) continue;
       const loop = async (): Promise<void> => {
         while (!isReady() && !boot.isClosed) await sleep(clock, PROBE_MS);
         await sleep(clock, PROBE_MS);
@@ -174,7 +177,10 @@ export class Processes {
 
   #request(endpoint: Endpoint, boot: Boot, flow: Flow, index: number): void {
     const { id, settle } = this.books.begins(`the ${flow.kind} of ${flow.from} to ${flow.to}`);
-    const answer = REQUESTS[flow.kind]?.(this.#api, endpoint, flow.to, { id, flow: index }) as Promise<unknown>;
+    const answer =
+      flow.kind === "stream"
+        ? this.streams.call(endpoint, boot.name, flow, id)
+        : (REQUESTS[flow.kind]?.(this.#api, endpoint, flow.to, { id, flow: index }) as Promise<unknown>);
     const count = Number(
       this.#program.places.some(({ kind, path }) => kind === "pool" && [flow.to, flow.onward].includes(path)),
     );

@@ -21,7 +21,7 @@ export interface Place {
 /** What is done again and again, at `from`, to the node or pool `to`. */
 export interface Flow {
   /** The first three are a machine's, on its timers. The others are plain code's. */
-  readonly kind: "event" | "ask" | "lock" | "call" | "send" | "plainAsk";
+  readonly kind: "event" | "ask" | "lock" | "call" | "send" | "plainAsk" | "stream";
   readonly from: string;
   readonly to: string;
   /** Where the receiver passes an event on to, or whom a call's handler asks. */
@@ -49,7 +49,8 @@ const REPLACEABLE: ReadonlySet<PlaceKind> = new Set(["root", "declared", "joined
 const GAP_MAX_MS = 5_000;
 const WORK_MAX_MS = 300;
 
-export function programOf(seed: number): Program {
+/** Streams have dice of their own, so the rest of the program is the same without them. */
+export function programOf(seed: number, { hasStreams = true } = {}): Program {
   const dice = new Dice(seed);
   const hasHosting = dice.chance(0.5);
   const places = drawPlaces(dice);
@@ -57,6 +58,7 @@ export function programOf(seed: number): Program {
   // `lock.held` does not say which invocation has got the lock, so a machine has one.
   const flows = drawn.filter((flow) => flow.kind !== "lock" || flow === drawn.find((other) => isAlike(other, flow)));
   const replaced = dice.shuffled(places.filter(isReplaceable)).slice(0, 4);
+  if (hasStreams) flows.push(...drawStreamFlows(new Dice(seed + 2 ** 30), places));
   return { hasHosting, places, flows, deploy: replaced.map((place) => drawReplacement(dice, place)) };
 }
 
@@ -121,6 +123,19 @@ function drawFlow(dice: Dice, places: readonly Place[], hasHosting: boolean): Fl
     everyMs: wholeBetween(dice, kind === "event" ? 20 : 60, 500),
     workMs: dice.durationMs(WORK_MAX_MS),
   };
+}
+
+function drawStreamFlows(dice: Dice, places: readonly Place[]): Flow[] {
+  const nodes = places.filter(({ kind }) => kind !== "pool" && kind !== "listed").map(({ path }) => path);
+  const servers = places.filter(({ kind }) => kind !== "member" && kind !== "listed").map(({ path }) => path);
+  return Array.from({ length: wholeBetween(dice, 1, 3) }, () => ({
+    kind: "stream",
+    from: dice.pick([...nodes, CLIENT]),
+    to: dice.pick(servers),
+    onward: null,
+    everyMs: wholeBetween(dice, 300, 1_500),
+    workMs: WORK_MAX_MS,
+  }));
 }
 
 function isAlike(one: Flow, other: Flow): boolean {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { sized } from "../../support/sample.js";
 import { CURRENT, loadBuild } from "../releases/builds.js";
 import { simulateDeploy } from "./deploy-run.js";
-import type { Flow, Place, Program } from "./program.js";
+import { type Flow, type Place, type Program, programOf } from "./program.js";
 
 const [{ api: current }, { api: previous }] = await Promise.all([loadBuild(CURRENT), loadBuild("d29c8da2")]);
 const SEEDS = sized({ sample: [1, 12, 19, 59], whole: Array.from({ length: 100 }, (_, index) => index + 1) });
@@ -14,11 +14,11 @@ test.each(SEEDS)("the deploy of seed %i does no harm", async (seed) => {
 });
 
 test("a stop waits for the own call of a child process that has no machine", async () => {
-  expect((await simulateDeploy(current, 535)).broken).toEqual([]);
+  expect((await simulateDeploy(current, 535, programOf(535, { hasStreams: false }))).broken).toEqual([]);
 });
 
 test("a call that a stopping node only rejects does not let its successor start early", async () => {
-  expect((await simulateDeploy(current, 117)).broken).toEqual([]);
+  expect((await simulateDeploy(current, 117, programOf(117, { hasStreams: false }))).broken).toEqual([]);
 });
 
 const place = (path: string, kind: Place["kind"], cleanupMs = 0): Place => ({

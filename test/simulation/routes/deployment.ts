@@ -14,6 +14,7 @@ import type { SimulatedHost } from "../../../src/testing/world/simulated-host.js
 import type { Here, SimulatedWorld } from "../../../src/testing/world/simulated-world.js";
 import type { History } from "./history.js";
 import { type CallerName, type Dice, hasRule, type Hop, REQUEST_TIMEOUT_MS, type Setup, wayOf } from "./setup.js";
+import type { Streams } from "./streams.js";
 import type { Wire } from "./wire.js";
 
 /** `serial` runs one handler at a time. `narrow` also has a queue of one. `failing` throws. */
@@ -37,6 +38,7 @@ export interface DeploymentPort {
   readonly dice: Dice;
   readonly history: History;
   readonly wire: Wire;
+  readonly streams: Streams;
 }
 
 const OPERATOR = { by: "simulator" };
@@ -69,9 +71,12 @@ export class Deployment {
   start(role: Hop | CallerName): void {
     const build = (here: Here): Endpoint => {
       if (role === "gateway") return createClient({ ...this.#common(here), root: "shop", name: role });
-      return role === "api" ? createNode({ ...this.#common(here), path: this.#port.setup.api }) : this.#hop(role, here);
+      const commands = this.#port.streams.commandsOf(() => process);
+      if (role === "api") return createNode({ ...this.#common(here), path: this.#port.setup.api, commands });
+      return this.#hop(role, here, commands);
     };
-    this.#current.set(role, this.#launch(role, build));
+    const process: Process = this.#launch(role, build);
+    this.#current.set(role, process);
   }
 
   startMember(kind: MemberKind): Process {
@@ -139,7 +144,7 @@ export class Deployment {
     return { ...here, detection, outcomesMax, commandTimeoutMs: REQUEST_TIMEOUT_MS, shutdownTimeoutMs: 30_000 };
   }
 
-  #hop(path: Hop, here: Here): Node {
+  #hop(path: Hop, here: Here, commands: Commands): Node {
     const { setup, history } = this.#port;
     const hop = setup.hops[path];
     const authorize: NodeOptions["authorize"] = ({ caller, name }) => {
@@ -152,6 +157,7 @@ export class Deployment {
     return createNode({
       ...this.#common(here),
       path,
+      commands,
       children: setup.pool === `${path}.orders` ? [pool("orders", { ...direct, spare })] : [],
       ...(hasRule(hop) && { authorize }),
       ...(hop.kind === "cached" && { authorizeCacheMs: hop.authorizeCacheMs }),
@@ -173,6 +179,6 @@ export class Deployment {
       if (kind === "failing") throw new Error("on purpose");
       return name;
     };
-    return { reserve: handle, refund: handle };
+    return { reserve: handle, refund: handle, ...this.#port.streams.commandsOf(self) };
   }
 }

@@ -6,7 +6,16 @@ import { type CallerName, CALLERS, type Hop } from "./setup.js";
 const CALM_KINDS: readonly MemberKind[] = ["plain", "plain", "serial"];
 const ALL_KINDS: readonly MemberKind[] = [...CALM_KINDS, ...CALM_KINDS, "narrow", "failing"];
 
+export interface Fault {
+  /** The names of the processes that it has touched. */
+  readonly victims: readonly string[] | "all";
+  readonly atMs: number;
+  readonly forMs: number;
+}
+
 export class Faults {
+  /** Deploys, holds and repeated frames are not among them, because they must harm no stream. */
+  readonly all: Fault[] = [];
   deploys = 0;
   /** When the last fault so far ends. */
   quietAtMs = 0;
@@ -47,6 +56,7 @@ export class Faults {
     const { world, history } = this.#port;
     if (process.host.isPaused) return;
     history.note(`${process.name} pauses for ${Math.round(forMs)} ms`);
+    this.record([process.name], forMs);
     process.resumesAtMs = world.clock.now() + forMs;
     process.host.pause(forMs);
   }
@@ -65,6 +75,10 @@ export class Faults {
     world.clock.setTimeout(this.#disturb(fault, victim, forMs), forMs);
   }
 
+  record(victims: Fault["victims"], forMs: number): void {
+    this.all.push({ victims, atMs: this.#port.world.clock.now(), forMs });
+  }
+
   repeatFrames(): void {
     this.#port.history.note("all direct frames arrive again");
     this.#port.wire.repeatAll();
@@ -75,6 +89,7 @@ export class Faults {
     const { world, history } = this.#port;
     if (fault === "cut") return this.#cut(forMs);
     history.note(`${fault} ${name} for ${forMs} ms`);
+    this.record([name], forMs);
     if (fault === "delay") return world.network.hold(name);
     host.disconnect();
     return () => host.reconnect();
@@ -87,6 +102,7 @@ export class Faults {
     const other = this.#deployment.process(dice.pick([...CALLERS, setup.pool === "shop.orders" ? "shop" : "shop.eu"]));
     const way = dice.pick(["to", "from", "to and from"]);
     history.note(`nothing gets ${way} ${member} at ${other.name} for ${forMs} ms`);
+    this.record([member, other.name], forMs);
     if (way !== "from") world.network.cut([other.name], [member]);
     if (way !== "to") world.network.cut([member], [other.name]);
     return () => world.network.heal();
@@ -97,6 +113,7 @@ export class Faults {
     const { dice, history } = this.#port;
     const deployment = this.#deployment;
     history.note(`${how} ${victim.name}`);
+    this.record([victim.name], 0);
     if (how === "kill") victim.host.kill();
     else deployment.later(victim, 100, () => victim.endpoint.stop({ timeoutMs: dice.pick([20, 2_000]) }));
     if (role !== null) return deployment.start(role);

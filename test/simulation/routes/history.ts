@@ -1,5 +1,6 @@
 /** Records the calls, handlers and `authorize` decisions of a run, and checks the invariants between them. */
 import type { BrokenRule } from "../seed-worker.js";
+import type { StreamRule } from "../streams/rules.js";
 import {
   type CallerName,
   hasRule,
@@ -12,6 +13,9 @@ import {
 } from "./setup.js";
 
 export type Invariant =
+  | StreamRule
+  /** A stream between two processes that no fault has touched does not fail. */
+  | "stream-survives"
   /** A call that is not idempotent starts at most once over both routes. */
   | "at-most-once"
   /** A `notStarted` call did not start. */

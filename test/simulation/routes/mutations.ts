@@ -1,4 +1,4 @@
-/** Known bugs of direct routes, which the simulator has to notice. */
+/** Known bugs of direct routes and streams, which the simulator has to notice. */
 import type { Edit, Mutation } from "../mutations/mutation.js";
 
 function edit(file: string, find: string, replace: string): Edit {
@@ -81,5 +81,34 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
     "forgets-lost-answers",
     "an answer that was lost with its session is forgotten, so the tree runs the call again",
     edit("tree/node/core/core.ts", "this.needLostAnswers().keep(peer, channel);", ";"),
+  ),
+  known(
+    "stream-applies-early",
+    "the caller applies the answers of a link in the order of their arrival",
+    edit("streams/caller-link.ts", "this.#early.set(number, answer);", "this.#early.set(this.#appliedCount, answer);"),
+  ),
+  known(
+    "stream-ends-quietly",
+    "a received loop takes the loss of its stream for the end of the caller's chunks",
+    edit("streams/served-stream.ts", "this.inflow.abort({ error: signal.reason });", "this.inflow.finish({});"),
+  ),
+  known(
+    "stream-credits-arrival",
+    "a chunk's bytes are credited when it arrives, and not when the loop takes it",
+    edit(
+      "streams/inflow.ts",
+      "this.#takenCount, this.#takenBytes,",
+      "this.#takenCount, this.#takenBytes + this.#waitingBytes,",
+    ),
+  ),
+  known(
+    "stream-outlives-caller",
+    "a handler goes on when its caller has fallen silent",
+    edit("streams/served-link.ts", 'this.close(lost("the caller has fallen silent"));', ""),
+  ),
+  known(
+    "stream-has-no-beat",
+    "an idle link sends nothing, so a stalled stream counts as lost",
+    edit("streams/served-link.ts", "if (this.#heldCount > 0) this.#answerOldest();", ""),
   ),
 ];

@@ -56,6 +56,22 @@ async function injectFaults(stage: Stage): Promise<void> {
   if (dice.chance(0.3)) faults.repeatFrames();
 }
 
+/** Every run plays this after its scenario. Most have a sound network, because lost messages excuse any stream's failure. */
+export async function streamUnderFaults({ world, dice, workload, faults, deployment, streams }: Stage): Promise<void> {
+  const isLossy = dice.chance(0.3);
+  const network = { duplicate: dice.pick([0, 0.05]), maxDelayMs: dice.pick([2, 30]), reorder: dice.chance(0.3) };
+  const losses = { drop: dice.pick([0.05, 0.15]), falseHint: dice.pick([0, 0.05]), missedHint: dice.pick([0, 0.5, 1]) };
+  world.network.setFaults({ ...network, ...(isLossy && losses) });
+  if (isLossy) faults.record("all", Infinity);
+  for (let round = 0; round < 3; round++) {
+    streams.burst(5, deployment);
+    workload.burst(2, { isCalm: false });
+    await world.run(dice.pick([50, 300]) * dice.random());
+    faults[dice.pick(["inject", "inject", "inject", "deploy", "hold"])]();
+    await world.run(dice.pick([10, 100, 600]));
+  }
+}
+
 /** Members are deployed and held. Frames are duplicated, reordered and sporadically lost, but no call may fail. */
 async function deployUnderLoad(stage: Stage): Promise<void> {
   const { world, dice, workload, faults, wire } = stage;

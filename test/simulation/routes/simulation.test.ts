@@ -5,14 +5,20 @@ import { applyEdit } from "../mutations/mutation.js";
 import { ROUTE_MUTATIONS } from "./mutations.js";
 import { RoutesRun } from "./routes-run.js";
 
-it("keeps every invariant with 41 seeds, and most calls go direct", async () => {
+it("keeps every invariant with 41 seeds, most calls go direct, and most streams begin", async () => {
   const calls = [];
+  const streams = [];
+  let directStreamCalls = 0;
   for (let seed = 1; seed <= 41; seed++) {
     const run = new RoutesRun(seed);
     expect((await run.run()).broken, `npm run simulate -- --routes --seed ${seed}`).toEqual([]);
     calls.push(...run.history.calls);
+    streams.push(...run.streams.all);
+    directStreamCalls += run.wire.directStreamCalls;
   }
   expect(calls.filter(({ wentDirect }) => wentDirect).length).toBeGreaterThan(calls.length / 2);
+  expect(streams.filter(({ played }) => played.handler !== null).length).toBeGreaterThan(streams.length / 2);
+  expect(directStreamCalls).toBeGreaterThan(streams.length);
 });
 
 it("replays a seed exactly", async () => {

@@ -4,9 +4,9 @@ import { ROUTE_MUTATIONS } from "./mutations.js";
 import { RoutesRun } from "./routes-run.js";
 
 export const ROUTES = compiledSimulation({
-  what: "direct routes to a pool, under deploys, faults and changing rules",
+  what: "direct routes to a pool, and streams, under deploys, faults and changing rules",
   folder: "test/simulation/routes",
-  copied: ["test/simulation/routes"],
+  copied: ["test/simulation"],
   mutations: ROUTE_MUTATIONS,
   unit: "calls",
   replay: async (seed) => {

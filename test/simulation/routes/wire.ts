@@ -15,6 +15,8 @@ export class Wire {
   sessionFrames = 0;
   /** Frames and subscriptions on any subject of direct routes. */
   directUses = 0;
+  /** The calls in direct sessions that open or carry streams. */
+  directStreamCalls = 0;
   /** Decides whether to lose a frame of a direct session. */
   losesFrame: () => boolean = () => false;
   readonly #history: History;
@@ -68,7 +70,10 @@ export class Wire {
     this.sessionFrames++;
     const decoded = way === "to" ? decodeFrame(payload, "down") : null;
     for (const message of decoded?.kind === "frame" ? decoded.frame.messages : []) {
-      if (message.kind === "command.run") this.#history.sentDirectly(Number(message.meta?.[CALL_HEADER]));
+      if (message.kind !== "command.run") continue;
+      const n = message.meta?.[CALL_HEADER];
+      if (n === undefined) this.directStreamCalls++;
+      else this.#history.sentDirectly(Number(n));
     }
     return true;
   }
