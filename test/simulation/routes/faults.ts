@@ -75,6 +75,11 @@ export class Faults {
     world.clock.setTimeout(this.#disturb(fault, victim, forMs), forMs);
   }
 
+  killCaller(): void {
+    const caller = this.#port.dice.pick(CALLERS);
+    this.#replace(this.#deployment.process(caller), caller, "kill");
+  }
+
   record(victims: Fault["victims"], forMs: number): void {
     this.all.push({ victims, atMs: this.#port.world.clock.now(), forMs });
   }

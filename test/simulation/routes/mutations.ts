@@ -83,14 +83,19 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
     edit("tree/node/core/core.ts", "this.needLostAnswers().keep(peer, channel);", ";"),
   ),
   known(
-    "stream-applies-early",
-    "the caller applies the answers of a link in the order of their arrival",
-    edit("streams/caller-link.ts", "this.#early.set(number, answer);", "this.#early.set(this.#appliedCount, answer);"),
+    "stream-ends-early",
+    "the end of a source overtakes the chunks that do not fit into its packet",
+    edit("streams/multiplexer.ts", "outflow.unsent.length === 0 ? outflow.end : undefined", "outflow.end"),
   ),
   known(
     "stream-ends-quietly",
     "a received loop takes the loss of its stream for the end of the caller's chunks",
     edit("streams/served-stream.ts", "this.inflow.abort({ error: signal.reason });", "this.inflow.finish({});"),
+    edit(
+      "streams/served-stream.ts",
+      'abort({ error: new DOMException("the stream has ended", "AbortError") })',
+      "finish({})",
+    ),
   ),
   known(
     "stream-credits-arrival",

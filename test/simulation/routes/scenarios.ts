@@ -67,7 +67,7 @@ export async function streamUnderFaults({ world, dice, workload, faults, deploym
     streams.burst(5, deployment);
     workload.burst(2, { isCalm: false });
     await world.run(dice.pick([50, 300]) * dice.random());
-    faults[dice.pick(["inject", "inject", "inject", "deploy", "hold"])]();
+    faults[dice.pick(["inject", "inject", "inject", "inject", "killCaller", "deploy", "hold"])]();
     await world.run(dice.pick([10, 100, 600]));
   }
 }

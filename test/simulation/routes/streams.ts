@@ -16,7 +16,7 @@ interface RecordedStream {
 }
 
 /** A stall outlasts the silence that ends a stream. The longest stream still ends within the time of a stop. */
-const LIMITS = { slowMs: 2_000, stallMs: 17_000 };
+const LIMITS = { slowMs: 2_000, stallMs: 20_000 };
 const DEAD_MS = { patient: 10_000, fast: 2_800 };
 
 export class Streams {

@@ -51,7 +51,7 @@ export function drawStream(dice: Dice, limits: PlanLimits): StreamPlan {
     up: dice.chance(0.5) ? drawDirection(dice, limits) : null,
     awaitsReceived: dice.chance(0.8),
     ending: dice.chance(0.7) ? "whole" : dice.pick(["break", "abort", "hang"]),
-    abortMs: dice.durationMs(dice.pick([20, limits.stallMs])),
+    abortMs: dice.pick([dice.durationMs(20), dice.durationMs(limits.stallMs), limits.stallMs]),
   };
 }
 
@@ -62,7 +62,7 @@ function drawDirection(dice: Dice, { slowMs, stallMs }: PlanLimits): DirectionPl
     ...size,
     writeMs: paceMs(),
     readMs: paceMs(),
-    stallMs: dice.chance(0.25) ? dice.durationMs(stallMs) : 0,
+    stallMs: dice.chance(0.25) ? dice.pick([dice.durationMs(stallMs), stallMs]) : 0,
     fails: dice.chance(0.1),
   };
 }
