@@ -13,6 +13,8 @@ interface RecordedStream {
   readonly isToPool: boolean;
   readonly madeAtMs: number;
   endedAtMs: number;
+  /** It runs at a member with a `concurrency` of one. */
+  takesOnlySlot: boolean;
 }
 
 /** A stall outlasts the silence that ends a stream. The longest stream still ends within the time of a stop. */
@@ -37,7 +39,9 @@ export class Streams {
     const { all } = this;
     return {
       async *feed(n: number, context: StreamContext) {
-        yield* (all[n] as RecordedStream).played.handle(sideOf(self()), context);
+        const stream = all[n] as RecordedStream;
+        stream.takesOnlySlot = self().kind === "serial" || self().kind === "narrow";
+        yield* stream.played.handle(sideOf(self()), context);
       },
     };
   }
@@ -74,7 +78,13 @@ export class Streams {
     const plan = drawStream(this.#dice, LIMITS);
     const name = `stream ${n} of ${caller.name} to ${path}`;
     const played = new PlayedStream(name, sideOf(caller), plan, (rule, what) => history.breaks(rule, what));
-    const stream = { played, isToPool: path === setup.pool, madeAtMs: world.clock.now(), endedAtMs: Infinity };
+    const stream: RecordedStream = {
+      takesOnlySlot: false,
+      played,
+      isToPool: path === setup.pool,
+      madeAtMs: world.clock.now(),
+      endedAtMs: Infinity,
+    };
     this.all.push(stream);
     history.note(`${name} opens: ${JSON.stringify(plan)}`);
     await played.call((options) => streamCall<Chunk>(caller.endpoint, path, "feed", n, options));
@@ -83,14 +93,21 @@ export class Streams {
   }
 
   /**
-   * A stream that has not begun may fail as a call does. One that has begun may fail only for a fault of the network or of
-   * its own two processes, or if the nodes between them are away for `deadMs` in all.
+   * A stream that has not begun may fail as a call does, also by waiting too long behind another stream. One that has
+   * begun may fail only for a fault of the network or of its own two processes,
+   * or if the nodes between them are away for `deadMs` in all.
    */
   #isExcused({ played, isToPool, madeAtMs, endedAtMs }: RecordedStream, faults: readonly Fault[]): boolean {
     const deadMs = DEAD_MS[this.#port.setup.detection];
     // The tree may need `deadMs` to notice a fault.
     const near = faults.filter(({ atMs, forMs }) => atMs <= endedAtMs && atMs + forMs + deadMs >= madeAtMs);
-    if (played.handler === null) return near.length > 0 || (isToPool && played.failure?.status === "notStarted");
+    if (played.handler === null) {
+      const status = played.failure?.status;
+      const isBlocked = this.all.some(
+        (other) => other.takesOnlySlot && other.madeAtMs < endedAtMs && other.endedAtMs > madeAtMs,
+      );
+      return near.length > 0 || (isToPool && (status === "notStarted" || (status === "timedOut" && isBlocked)));
+    }
     const ends = new Set([played.caller.name, played.handler.name]);
     if (near.some(({ victims }) => victims === "all" || victims.some((name) => ends.has(name)))) return true;
     const atHops = near.filter(({ victims }) => victims !== "all" && victims.some((name) => name.startsWith("shop")));
