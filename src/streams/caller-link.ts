@@ -5,6 +5,7 @@ import { directCallsTo } from "../pools/direct/feature.js";
 import type { OutgoingCall } from "../tree/calls/call-entry.js";
 import { type Outcome, uncompleted } from "../tree/calls/call.js";
 import type { NodeParts } from "../tree/node/node-parts.js";
+import type { Payload } from "../tree/protocol/payloads/payload.js";
 import { BOOT_HEADER, EXCHANGES_MAX, STREAM_EXCHANGE } from "../tree/protocol/stream-names.js";
 import { Beats } from "./beats.js";
 import { lost } from "./failure.js";
@@ -122,7 +123,7 @@ export class CallerLink {
   }
 
   /** It is urgent, because the calls before it may be waiting for the slots of this link's streams. */
-  #attempt(head: ExchangeHead, input: Uint8Array, failures: number): void {
+  #attempt(head: ExchangeHead, input: Payload, failures: number): void {
     const { core, work } = this.#port.node;
     const { path, boot, beatMs } = this.ticket;
     const call: OutgoingCall = {
@@ -146,7 +147,7 @@ export class CallerLink {
     way.submit(call, target);
   }
 
-  #settled(head: ExchangeHead, input: Uint8Array, failures: number, outcome: Outcome): void {
+  #settled(head: ExchangeHead, input: Payload, failures: number, outcome: Outcome): void {
     if (!this.#needs(head)) return;
     const isFinal = outcome.status === "completed" || outcome.status === "failed" || LASTING.has(outcome.code);
     if (!isFinal) {

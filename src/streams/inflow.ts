@@ -34,6 +34,11 @@ export class Inflow implements AsyncIterableIterator<unknown, void> {
     return this;
   }
 
+  /** So many chunks would be taken as they arrive. */
+  get readerCount(): number {
+    return this.#readers.length;
+  }
+
   next(): Promise<Next> {
     if (this.#chunks.length > 0 || this.#end !== null) return this.#take();
     return new Promise((resolve) => this.#readers.push(resolve));

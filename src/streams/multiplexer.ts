@@ -125,7 +125,8 @@ function partOf(stream: StreamEnd, sizes: readonly number[]): Part {
 
 function deliverPart(stream: StreamEnd, { credit, sizes = [], end }: Part, view: Uint8Array): void {
   if (credit !== undefined) stream.outflow.grant(credit);
-  const isWasteful = view.length > 0 && view.length * WASTE_FACTOR_MAX < view.buffer.byteLength;
+  const isKept = sizes.length > stream.inflow.readerCount;
+  const isWasteful = isKept && view.length * WASTE_FACTOR_MAX < view.buffer.byteLength;
   const bytes = isWasteful ? new Uint8Array(view) : view;
   let start = 0;
   for (const size of end === "failed" ? sizes.slice(0, -1) : sizes) {

@@ -14,6 +14,7 @@
  */
 import { isBytes } from "../base/realms.js";
 import { decodePayload, encodePayload, type Payload, payloadBytes } from "../tree/protocol/payloads/payload.js";
+import { PayloadPieces } from "../tree/protocol/payloads/payload-pieces.js";
 import { Reader } from "../tree/protocol/reader.js";
 import { EXCHANGES_MAX } from "../tree/protocol/stream-names.js";
 
@@ -87,14 +88,11 @@ const PAIR = Uint8Array.of(0x92);
 const BIN_32 = 0xc6;
 
 /** Writes the payload `[head, body]`. The general encoder would need the body as one piece, and copy it again. */
-export function encodePacket(head: Head, chunks: readonly Uint8Array[]): Uint8Array {
+export function encodePacket(head: Head, chunks: readonly Uint8Array[]): PayloadPieces {
   const bodyHeader = Buffer.allocUnsafe(5);
   bodyHeader[0] = BIN_32;
-  bodyHeader.writeUInt32BE(
-    chunks.reduce((sum, { length }) => sum + length, 0),
-    1,
-  );
-  return Buffer.concat([PAIR, encodePayload(head, "packet"), bodyHeader, ...chunks]);
+  bodyHeader.writeUInt32BE(new PayloadPieces(chunks).length, 1);
+  return new PayloadPieces([PAIR, encodePayload(head, "packet"), bodyHeader, ...chunks]);
 }
 
 const reader = new Reader();

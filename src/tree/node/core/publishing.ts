@@ -3,7 +3,7 @@
  * that its owner has closed ends the node.
  */
 import { codeOf, textOf, toError } from "../../../base/mishaps.js";
-import { encodeFrame } from "../../protocol/codec.js";
+import { encodeStableFrame } from "../../protocol/codec.js";
 import type { Carried, FrameLetter } from "../../session/frame-letter.js";
 import type { Letter, Route, Subscription } from "../../transport/transport.js";
 import type { NodeCore } from "./core.js";
@@ -29,7 +29,8 @@ export function publishFrame(
   hintSubject?: string,
 ): boolean {
   try {
-    if (typeof outlet === "string") core.options.transport.publish(outlet, encodeFrame(frame), { ttlMs, hintSubject });
+    if (typeof outlet === "string")
+      core.options.transport.publish(outlet, encodeStableFrame(frame), { ttlMs, hintSubject, isStable: true });
     else outlet.post(frame);
     return true;
   } catch (error) {

@@ -11,6 +11,8 @@ import { packr } from "../msgpack.js";
 import { PayloadCopy } from "./payload-copy.js";
 import { decodeValue } from "./payload-decoder.js";
 import { PayloadEncoder } from "./payload-encoder.js";
+import { PayloadPieces } from "./payload-pieces.js";
+import type { Writer } from "../writer.js";
 import { survey } from "../well-formed.js";
 import { toRecord, unpackWithWholeTexts } from "../whole-texts.js";
 
@@ -20,7 +22,7 @@ const kept = new PayloadEncoder();
 const PAYLOADS = { allowTimestamps: true };
 
 /** An input or a result on its way. */
-export type Payload = Uint8Array | PayloadCopy;
+export type Payload = Uint8Array | PayloadCopy | PayloadPieces;
 
 /** Zero bytes stand for undefined. */
 export const UNDEFINED_PAYLOAD: Uint8Array = new Uint8Array(0);
@@ -56,12 +58,20 @@ export function toPayload(value: unknown, field: string, copyBytesMax: number, i
 
 /** As it is written on the wire. */
 export function payloadBytes(payload: Payload): Uint8Array {
+  if (payload instanceof PayloadPieces) return payload.join();
   return payload instanceof PayloadCopy ? encodePayload(payload.value, "payload") : payload;
+}
+
+/** Writes it as a field of the type `bin`. */
+export function writePayload(writer: Writer, payload: Payload): void {
+  if (!(payload instanceof PayloadPieces)) return writer.bin(payloadBytes(payload));
+  writer.openBin(payload.length);
+  for (const piece of payload.pieces) writer.raw(piece);
 }
 
 /** To be kept: bytes are a view of all that came with them. */
 export function detached(payload: Payload): Payload {
-  return payload instanceof PayloadCopy ? payload : new Uint8Array(payload);
+  return payload instanceof PayloadCopy ? payload : new Uint8Array(payloadBytes(payload));
 }
 
 function encodeBy(encoder: PayloadEncoder, value: unknown, field: string): Uint8Array {
@@ -78,6 +88,7 @@ function encodeBy(encoder: PayloadEncoder, value: unknown, field: string): Uint8
  */
 export function decodePayload(payload: Payload, field: string): unknown {
   if (payload instanceof PayloadCopy) return payload.read();
+  if (payload instanceof PayloadPieces) return decodePayload(payload.join(), field);
   if (payload.length === 0) return undefined;
   try {
     return decodeValue(payload);
