@@ -34,6 +34,10 @@ export class Inflow implements AsyncIterableIterator<unknown, void> {
     return this;
   }
 
+  get hasEnded(): boolean {
+    return this.#end !== null;
+  }
+
   /** So many chunks would be taken as they arrive. */
   get readerCount(): number {
     return this.#readers.length;

@@ -6,7 +6,7 @@ import type { Clock } from "../base/time/clock.js";
 
 const BYTES_MIN = 4 * 1_024;
 const BYTES_FIRST = 16 * 1_024;
-const BYTES_MAX = 288 * 1_024;
+const BYTES_MAX = 192 * 1_024;
 const QUICK_MS = 250;
 const SLOW_MS = 1_000;
 

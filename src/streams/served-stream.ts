@@ -76,7 +76,7 @@ export class ServedStream implements StreamEnd {
   settle(outcome: Outcome): void {
     this.#sequel = null;
     this.outflow.finish(outcome.status === "completed" ? undefined : encodeFailure(outcome, this.chunkBytesMax));
-    this.inflow.finish({ error: new DOMException("the stream has ended", "AbortError") });
+    if (!this.inflow.hasEnded) this.inflow.finish({ error: new DOMException("the stream has ended", "AbortError") });
   }
 
   /** Ends the handler, and tells the caller. */

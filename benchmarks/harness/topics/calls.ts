@@ -13,6 +13,16 @@ function ofCommands(label: string, reading: string): Figure {
   return compared(label, "node.command()", reading, CALL_PEERS);
 }
 
+const STREAM_PEERS = named("Moleculer", "credit by hand");
+const STREAM_LOADS = ["1 stream of 100 B", "1,000 streams of 100 B", "1 stream of 64 kB", "1,000 streams of 64 kB"];
+
+function ofStreams(load: string): readonly Figure[] {
+  return [
+    compared(`Chunks, ${load}`, "streamCall()", `${load}, rate`, STREAM_PEERS),
+    compared("CPU time for such a chunk", "streamCall()", `${load}, CPU`, STREAM_PEERS),
+  ];
+}
+
 /** Labels for readers, and the workloads that they stand for. */
 const GROWING = {
   "A call in a handler's queue": "a call, by calls in the handler's queue",
@@ -26,9 +36,9 @@ export const CALLS: Topic = {
     {
       name: "commands",
       answer:
-        "One call takes about as long as a plain request, or one in Moleculer. Many calls are faster than plain requests or Moleculer, but slower than batches written by hand.",
+        "One call takes about as long as a plain request, or one in Moleculer. Many calls are faster than plain requests or Moleculer, but slower than batches written by hand. A stream of small chunks is faster than one in Moleculer. One of large chunks is slower, because it copies each chunk more often.",
       method:
-        'A parent calls a child in another process over NATS. "In batches" publishes 64 calls at once, without deadlines, validation or errors. The handlers that wait run on 16 nodes in four processes, one at a time on each node.',
+        'A parent calls a child in another process over NATS. "In batches" publishes 64 calls at once, without deadlines, validation or errors. The handlers that wait run on 16 nodes in four processes, one at a time on each node. Streams are measured with their opening, and the CPU time of a chunk is that of both processes without the server. Moleculer uses CBOR for streams, and has no back-pressure. "Credit by hand" has the same window as `streamCall`, one message for each chunk, and no heartbeats or cancellation.',
       figures: [
         ofCommands("Latency, 1 in flight, p50", "1 in flight, p50"),
         ofCommands("The same, p99", "1 in flight, p99"),
@@ -39,6 +49,11 @@ export const CALLS: Topic = {
             "function call": "called directly",
           }),
         ),
+        ...STREAM_LOADS.flatMap(ofStreams),
+        compared("Delay of a lone chunk, one way, p50", "streamCall()", "lone delay, p50", {
+          ...named("a call's round trip"),
+          ...STREAM_PEERS,
+        }),
       ],
     },
     {

@@ -26,6 +26,8 @@ import { bodyBytes } from "../protocol/parts.js";
 /** A batch is large when it has half of the messages in flight, within these bounds. */
 const LARGE_BATCH_MIN = 64;
 const LARGE_BATCH_MAX = 256;
+/** It is also large with one body of this size. A second one would make the frame's buffer grow, at both ends. */
+const LARGE_BODY_BYTES = 49_152;
 
 /** The batch of all idle links. Nothing is ever added to it. */
 const EMPTY: Message[] = [];
@@ -58,7 +60,7 @@ export abstract class Batcher {
     if (this.#batch === EMPTY) this.#batch = [message];
     else this.#batch.push(message);
 
-    if (this.isBatchLarge) this.flush();
+    if (this.isBatchLarge || (bodyBytes(message) >= LARGE_BODY_BYTES && this.isPeerParallel)) this.flush();
     else if (!this.#isFlushScheduled) this.scheduleFlush();
   }
 
