@@ -6,6 +6,7 @@ import type { Endpoint } from "../node-api/node.js";
 import { runtimeOf } from "../node-api/runtime-of.js";
 import { CalledStream } from "../streams/called-stream.js";
 import { callerLinks } from "../streams/feature.js";
+import { guardSource } from "../streams/send-source.js";
 import { StreamLoop } from "../streams/stream-loop.js";
 import { prepareCall } from "../tree/node/caller/prepared-call.js";
 import type { PathCallOptions } from "../tree/node/options/calls.js";
@@ -19,7 +20,10 @@ interface StreamCallOptions<Sent = unknown> extends Pick<PathCallOptions, "key" 
   readonly timeoutMs?: number;
   /** Cancels the stream. The loop then throws the signal's reason. */
   readonly signal?: AbortSignal;
-  /** The chunks that the handler reads from `received`. It is read only a little ahead, and closed with the stream. @default none */
+  /**
+   * The chunks that the handler reads from `received`. It is read only a little ahead, and closed with the stream. A socket
+   * or a server's request stays open for your answer, and its rest is discarded. @default none
+   */
   readonly send?: AsyncIterable<Sent>;
 }
 
@@ -55,6 +59,7 @@ export function streamCall(
   input?: unknown,
   options: StreamCallOptions = {},
 ): AsyncGenerator<unknown, void> {
+  guardSource(propertyOf(options, "send"));
   const open = (): CalledStream => {
     const runtime = runtimeOf(node);
     assertPath("path", path);

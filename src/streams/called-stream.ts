@@ -1,5 +1,5 @@
 /** The caller's side of one stream, from its opening call to the end that frees its handler. */
-import { Readable } from "node:stream";
+import { captureContext } from "../base/async-context.js";
 import { whenAborted } from "../base/async/abort.js";
 import { CommandError } from "../base/errors.js";
 import { CANCELLED } from "../tree/calls/call-entry.js";
@@ -15,8 +15,9 @@ import type { CallerEnd, CallerLink } from "./caller-link.js";
 import type { CallerLinks } from "./caller-links.js";
 import { decodeFailure, lost } from "./failure.js";
 import { Inflow } from "./inflow.js";
-import { Outflow, UnsendableChunk } from "./outflow.js";
+import { Outflow } from "./outflow.js";
 import { isTicket, type Part, type Ticket } from "./packet.js";
+import { openSource, type SendSource } from "./send-source.js";
 
 export interface StreamRequest {
   readonly path: string;
@@ -35,6 +36,8 @@ export class CalledStream implements CallerEnd, DispatchTaker {
   number = 0;
   readonly outflow = new Outflow(this);
   readonly inflow = new Inflow(this);
+  /** The user's `send` runs in the asynchronous context of the user's loop. */
+  readonly #asCaller = captureContext();
   readonly #links: CallerLinks;
   readonly #request: StreamRequest;
   readonly #ownCalls: OwnCalls;
@@ -46,7 +49,7 @@ export class CalledStream implements CallerEnd, DispatchTaker {
   #route: RoutableCall["route"] = null;
   #link: CallerLink | null = null;
   #notice: Pick<Part, "open" | "close"> = {};
-  #source: AsyncIterator<unknown> | null = null;
+  #source: SendSource | null = null;
   #isOver = false;
 
   /** Makes the opening call. @throws as `call` does for a node that does not run */
@@ -93,7 +96,7 @@ export class CalledStream implements CallerEnd, DispatchTaker {
     this.#route = route;
     if (!isTicket(value)) return this.fail(NO_TICKET);
     this.#join(value);
-    void this.#send();
+    void this.#asCaller(() => this.#send());
   }
 
   uncompleted(status: Uncompleted, error: CommandError, { content, route }: Dispatch): void {
@@ -160,13 +163,16 @@ export class CalledStream implements CallerEnd, DispatchTaker {
 
   /** The handler must not take a source that has failed for one that has ended, so its stream is cancelled. */
   async #send(): Promise<void> {
+    const { send } = this.#request;
+    const fail = (error: unknown): void => (this.#isOver ? undefined : this.abort({ error }));
     try {
-      const source = (this.#source = this.#request.send?.[Symbol.asyncIterator]() ?? null);
-      if (source !== null) await this.outflow.read({ [Symbol.asyncIterator]: () => withoutReturn(source) }, null);
-      this.#source = null;
+      this.#source = send === undefined ? null : openSource(send);
+      if (this.#source !== null) await this.outflow.read(this.#source, null, fail);
+      if (!this.#isOver) this.#source = null;
       this.outflow.finish();
     } catch (error) {
-      if (!this.#isOver) this.abort({ error: error instanceof UnsendableChunk ? error.cause : error });
+      this.#source = null;
+      fail(error);
     }
   }
 
@@ -178,15 +184,15 @@ export class CalledStream implements CallerEnd, DispatchTaker {
     this.#leave();
     this.#count(-1);
     if (this.#measured !== undefined) endCall(this.#measured, outcome, this.#route);
-    this.#closeSource().catch((error: unknown) => this.#links.node.core.complain("closing the option send", error));
+    this.#asCaller(() => this.#closeSource()).catch((error: unknown) =>
+      this.#links.node.core.complain("closing the option send", error),
+    );
   }
 
-  /** An iterator that waits for its next chunk closes only afterwards, so a Node.js stream is destroyed as well. */
   async #closeSource(): Promise<void> {
     const { send } = this.#request;
-    const source = this.#link === null ? send?.[Symbol.asyncIterator]() : this.#source;
-    if (source && send instanceof Readable) send.destroy();
-    else await source?.return?.();
+    const isUnread = this.#link === null && send !== undefined;
+    await (isUnread ? openSource(send) : this.#source)?.close();
   }
 
   /** A stop waits for a stream as it does for a call. */
@@ -195,9 +201,4 @@ export class CalledStream implements CallerEnd, DispatchTaker {
     this.#ownCalls.underWay += change;
     if (this.#request.signal === undefined) this.#ownCalls.withoutSignal += change;
   }
-}
-
-/** The stream's end closes the source, also while a loop waits for it. */
-function withoutReturn(source: AsyncIterator<unknown>): AsyncIterator<unknown> {
-  return { next: () => source.next() };
 }

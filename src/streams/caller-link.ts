@@ -84,10 +84,11 @@ export class CallerLink {
   }
 
   flush(): void {
-    if (this.#state !== "open") return;
-    if (this.#streams.size === 0) return this.#close();
-    const polls = Math.min(POLLS_MAX, POLLS_FIRST + this.#appliedCount);
-    while (this.#sentCount - this.#appliedCount < (this.multiplexer.hasNews ? EXCHANGES_MAX : polls)) this.#exchange();
+    while (this.#state === "open" && this.#sentCount - this.#appliedCount < this.#exchangesWanted) this.#exchange();
+  }
+
+  get #exchangesWanted(): number {
+    return this.multiplexer.hasNews ? EXCHANGES_MAX : Math.min(POLLS_MAX, POLLS_FIRST + this.#appliedCount);
   }
 
   fellSilent(): void {
@@ -99,14 +100,8 @@ export class CallerLink {
   /** Ends all streams, and tries once to tell their handlers. */
   fail(outcome: Outcome): void {
     for (const stream of this.#streams.values()) stream.fail(outcome);
-    this.flush();
+    if (this.#state === "open") this.#exchange({ isForced: true });
     this.#finish();
-  }
-
-  #close(): void {
-    this.#state = "closing";
-    this.#port.retired(this);
-    this.#exchange(true);
   }
 
   #finish(): void {
@@ -114,10 +109,16 @@ export class CallerLink {
     this.#beats.stop();
   }
 
-  #exchange(isLast?: true): void {
+  /** The last one must follow all news, because a ticket that was never shown would keep its slot. */
+  #exchange({ isForced } = { isForced: false }): void {
     const number = this.#sentCount++;
     const { parts, chunks } = this.multiplexer.take(number);
     const { bytesMax } = this.multiplexer.size;
+    const isLast = isForced || (this.#streams.size === 0 && !this.multiplexer.hasNews) || undefined;
+    if (isLast) {
+      this.#state = "closing";
+      this.#port.retired(this);
+    }
     const head: ExchangeHead = { link: this.ticket.ftStream, number, got: this.#appliedCount, bytesMax, isLast, parts };
     this.#attempt(head, encodePacket(head, chunks), 0);
   }

@@ -14,9 +14,6 @@ export interface OutflowPort {
   hasNews(): void;
 }
 
-/** The source has given a chunk that cannot travel. */
-export class UnsendableChunk extends Error {}
-
 export class Outflow {
   /** Encoded, and not yet in a packet. */
   readonly unsent: Uint8Array[] = [];
@@ -33,12 +30,23 @@ export class Outflow {
     this.#port = port;
   }
 
-  /** Resolves when the source has ended, or was closed after `stop`. @throws the source's error, UnsendableChunk */
-  async read(source: AsyncIterable<unknown>, check: ChunkCheck | null): Promise<void> {
+  /**
+   * Resolves when the source has ended or is closed. `reject` gets the error of a chunk that is invalid or cannot travel,
+   * before the source is closed, because that may wait for a signal. @throws the source's error
+   */
+  async read(
+    source: AsyncIterable<unknown>,
+    check: ChunkCheck | null,
+    reject: (error: unknown) => void,
+  ): Promise<void> {
     for await (const given of source) {
-      const chunk = check === null ? given : await check(given);
-      if (this.#isStopped) return;
-      this.#add(chunk);
+      try {
+        const chunk = check === null ? given : await check(given);
+        if (this.#isStopped) return;
+        this.#add(chunk);
+      } catch (error) {
+        return reject(error);
+      }
       if (this.#isFull) await new Promise<void>((resolve) => (this.#resume = resolve));
       if (this.#isStopped) return;
     }
@@ -68,20 +76,12 @@ export class Outflow {
   }
 
   #add(chunk: unknown): void {
-    const encoded = this.#encode(chunk);
+    const encoded = encodePayload(chunk, "chunk");
+    const { chunkBytesMax } = this.#port;
+    if (encoded.length > chunkBytesMax) throw new PayloadTooLargeError(encoded.length, chunkBytesMax);
     this.#count++;
     this.#bytes += encoded.length;
     if (this.unsent.push(encoded) === 1) this.#port.hasNews();
-  }
-
-  #encode(chunk: unknown): Uint8Array {
-    try {
-      const encoded = encodePayload(chunk, "chunk");
-      if (encoded.length <= this.#port.chunkBytesMax) return encoded;
-      throw new PayloadTooLargeError(encoded.length, this.#port.chunkBytesMax);
-    } catch (cause) {
-      throw new UnsendableChunk((cause as Error).message, { cause });
-    }
   }
 
   get #isFull(): boolean {

@@ -25,7 +25,7 @@ interface Exchange {
   readonly resolve: (answer: EncodedResult) => void;
 }
 
-/** The executor would account for its own `CANCELLED` as for a call with a deadline. */
+/** The executor would account for its own `CANCELLED` as for a call that has a deadline. */
 const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
 const NO_LINK = new EncodedResult(UNDEFINED_PAYLOAD);
 
@@ -107,7 +107,8 @@ export class ServedLink {
   }
 
   #streamOf({ stream: number, open, close }: Part): ServedStream | undefined {
-    if (open !== undefined && !this.streams.has(number)) this.#open(number, open);
+    if (open !== undefined && close === true) this.#port.redeem(open)?.close(CANCELLED);
+    else if (open !== undefined && !this.streams.has(number)) this.#open(number, open);
     const stream = this.streams.get(number);
     if (close === undefined) return stream;
     this.streams.delete(number);

@@ -3,6 +3,8 @@
  * is waited for as a running handler is. The generator starts only when the caller has shown that it has the ticket.
  */
 import { whenAborted } from "../base/async/abort.js";
+import { PayloadTooLargeError, UnsupportedPayloadError } from "../base/errors.js";
+import { toError } from "../base/mishaps.js";
 import type { Outcome } from "../tree/calls/call.js";
 import { contextOf } from "../tree/node/handlers/call-context.js";
 import { type HandlerEnvironment, type Invocation, UnsendableResult } from "../tree/node/handlers/executor.js";
@@ -12,12 +14,12 @@ import { STREAM_HEADER } from "../tree/protocol/stream-names.js";
 import { encodeFailure, lost } from "./failure.js";
 import { Inflow } from "./inflow.js";
 import type { Multiplexer, StreamEnd } from "./multiplexer.js";
-import { Outflow, UnsendableChunk } from "./outflow.js";
+import { Outflow } from "./outflow.js";
 
 export interface ServedStreamPort {
   readonly windowBytes: number;
-  /** Ends the handler's work with this outcome, and aborts its signal. */
-  endSequel(sequel: Invocation, outcome: Outcome): void;
+  /** Ends the handler's work with this outcome or error, and aborts its signal. */
+  endSequel(sequel: Invocation, end: Outcome | Error): void;
 }
 
 export class ServedStream implements StreamEnd {
@@ -57,12 +59,11 @@ export class ServedStream implements StreamEnd {
     await started;
     if (signal.aborted) return;
     this.inflow.check = call.checkReceived;
-    const context = Object.assign(contextOf(invocationOf(opening, sequel), node), { received: this.inflow });
-    try {
-      await this.outflow.read(call.run(context), call.checkChunk);
-    } catch (error) {
-      throw error instanceof UnsendableChunk ? new UnsendableResult(error.message) : error;
-    }
+    const context = contextOf({ ...invocationOf(opening, sequel), received: this.inflow }, node);
+    await this.outflow.read(call.run(context), call.checkChunk, (error) => {
+      const isUnsendable = error instanceof UnsupportedPayloadError || error instanceof PayloadTooLargeError;
+      this.#port.endSequel(sequel, isUnsendable ? new UnsendableResult(error.message) : toError(error));
+    });
   }
 
   open(multiplexer: Multiplexer, number: number): void {

@@ -86,8 +86,8 @@ export class ServedStreams implements ServedLinkPort, ServedStreamPort {
     this.redeem(link.id)?.close(outcome);
   }
 
-  endSequel(sequel: Invocation, outcome: Outcome): void {
-    this.#node.work.executor.endSequel(sequel, outcome);
+  endSequel(sequel: Invocation, end: Outcome | Error): void {
+    this.#node.work.executor.endSequel(sequel, end);
   }
 
   close(why: string): void {

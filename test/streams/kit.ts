@@ -1,7 +1,7 @@
 /** Handlers that stream, and what a test needs to see of them. */
 import { CommandError, type HandlerContext } from "../../src/index.js";
 
-type Context = HandlerContext & { readonly received: AsyncIterable<unknown> };
+type Context = HandlerContext<unknown>;
 
 export function source() {
   const seen = { begun: 0, made: 0, ends: [] as string[] };

@@ -1,5 +1,8 @@
 /** Streams over NATS, PostgreSQL and the channels of processes and threads. */
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { PassThrough } from "node:stream";
 import { expect, it, onTestFinished } from "vitest";
 import {
@@ -56,6 +59,28 @@ it("streams to a pool's member over PostgreSQL", async () => {
   await using server = await startPostgres(await findPostgres());
   const options = { connectionString: server.connectionString, tree: "shop", secret: "s".repeat(32) };
   await expectEchoAcrossTree(() => postgresTransport(options));
+});
+
+it.each([
+  ["ends", "count", "0,1"],
+  ["is rejected", "missing", "notStarted UNKNOWN_COMMAND"],
+])("an HTTP request as send keeps its response when the stream %s before the upload", async (_, name, expected) => {
+  await using shop = createNode({
+    path: "shop",
+    transport: memoryTransport(),
+    logger: "silent",
+    commands: source().commands,
+  });
+  await shop.start();
+  await shop.until("SYNCHRONIZED", within);
+  const server = createServer((send, response) => {
+    void collect(streamCall(shop, "shop", name, 2, { send })).then((got) => response.end(got.join(",")));
+  }).listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close().closeAllConnections());
+  await once(server, "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const response = await fetch(url, { method: "POST", body: new Uint8Array(5_000_000) });
+  expect(await response.text()).toBe(expected);
 });
 
 async function parentOf(starter: typeof childProcess | typeof workerThread) {

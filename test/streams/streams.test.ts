@@ -1,4 +1,6 @@
 /** A stream between a parent and its child: its chunks, its pace and its ends. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { once } from "node:events";
 import { PassThrough, Readable } from "node:stream";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
@@ -151,6 +153,28 @@ describe("cancellation", () => {
     expect([world.nowMs - beganMs, seen.ends.length]).toEqual([0, seen.begun]);
   });
 
+  it.each([2, 4])("of 500 openings after %i iterations frees all their slots", async (iterations) => {
+    const { world, shop, open } = await stage({}, { concurrency: 500 });
+    const stop = new AbortController();
+    const cancelled = upTo(500).map(() =>
+      collect(open("echo", null, { signal: stop.signal, send: new PassThrough() })),
+    );
+    const abortIn = (left: number): void => (left === 0 ? stop.abort() : shop.clock.defer(() => abortIn(left - 1)));
+    abortIn(iterations);
+    await world.settle(Promise.all(cancelled));
+    await world.settle(Promise.all(upTo(500).map(() => open("count").next())), 100);
+  });
+
+  it("closes a web stream that waits for its next chunk", async () => {
+    const { world, open } = await stage();
+    const cancelled = gate();
+    const send = new ReadableStream({ start: (controller) => controller.enqueue(1), cancel: () => cancelled.open() });
+    const stream = open("echo", null, { send });
+    await world.settle(stream.next());
+    await stream.return();
+    await cancelled.opened;
+  });
+
   it("before the loop calls nothing", async () => {
     const { read, seen } = await stage();
     const send = new PassThrough();
@@ -217,6 +241,29 @@ describe("failures", () => {
     expect(await read("odd")).toEqual([1, "failed RESULT_NOT_SENDABLE"]);
     expect(await read("echo", null, { send: streamOf([bad]) })).toEqual([expect.stringContaining(text)]);
     expect(await world.settle(collect(neighbour))).toEqual(upTo(200).slice(1));
+  });
+
+  it("of a chunk abort the handler's signal, for which its generator may wait", async () => {
+    async function* odd(_: null, { signal }: HandlerContext) {
+      const aborted = once(signal, "abort");
+      try {
+        yield new Map();
+      } finally {
+        await aborted;
+      }
+    }
+    const { world, shop, read } = await stage({ odd }, { concurrency: 1 });
+    expect(await read("odd")).toEqual(["failed RESULT_NOT_SENDABLE"]);
+    expect(await world.settle(shop.call("shop.a", "ping"), 0)).toBe("pong");
+  });
+
+  it("of a Node.js stream before it is read reach the loop", async () => {
+    const { world, open } = await stage();
+    const send = new PassThrough();
+    const stream = open("echo", null, { send });
+    send.destroy(new Error("no such file"));
+    await new Promise((resolve) => send.on("close", resolve));
+    expect(await world.settle(collect(stream))).toEqual(["no such file"]);
   });
 
   it("name a plain call of a generator and a stream of a plain handler, and run neither", async () => {
@@ -297,6 +344,16 @@ describe("schemas", () => {
     };
     expect(check).toBeTypeOf("function");
   });
+});
+
+it("send runs in the asynchronous context of its loop", async () => {
+  const tenant = new AsyncLocalStorage<string>();
+  const { world, open } = await stage();
+  async function* send() {
+    yield tenant.getStore();
+  }
+  const loops = ["ann", "bob"].map((name) => tenant.run(name, () => collect(open("echo", null, { send: send() }))));
+  expect(await world.settle(Promise.all(loops))).toEqual([["ann"], ["bob"]]);
 });
 
 it("a handler's context has no deadline, and its calls inherit the caller's headers but open no stream", async () => {

@@ -144,17 +144,19 @@ describe("counting", () => {
     const { world, shop, a } = await tree();
     await say(world, conversation(a, "shop.b"), "hello");
     const { calls } = await world.settle(shop.call<{ calls: unknown[] }>("shop.b", "ft.node.detail"));
-    expect(calls).toMatchObject([{ name: "echo", state: "running", peer: "shop.a", remainingMs: null }]);
+    expect(calls).toMatchObject([{ name: "echo", state: "running", peer: "shop.a", isStream: true }]);
   });
 
-  it("requireProgress restarts no child for a silent stream", async () => {
+  it("requireProgress restarts no child for a silent stream, or for the call that waits for its slot", async () => {
     const world = new World();
     const { seen, commands } = source();
-    const start = ({ path, transport, clock }: StartContext) => createNode({ path, transport, clock, commands });
+    const start = ({ path, transport, clock }: StartContext) =>
+      createNode({ path, transport, clock, commands, concurrency: 1 });
     const shop = world.node({ path: "shop", children: [{ id: "a", start, requireProgress: { withinMs: 4_000 } }] });
     await world.up(shop);
     const talk = conversation(shop, "shop.a");
     await say(world, talk, "one");
+    void shop.call("shop.a", "ping", null, { timeoutMs: 100_000 });
     await world.run(60_000);
     await say(world, talk, "two");
     expect(seen.ends).toEqual([]);

@@ -160,7 +160,9 @@ function callsHere({ core, work }: NodeParts): CallUnderWay[] {
     name: call.name,
     state: call.state === "running" ? "running" : "queued",
     peer: (call.origin === null ? core.commander : call.origin.caller) ?? "",
-    remainingMs: call.remainingMs() === Infinity ? null : Math.round(call.remainingMs()),
+    ...(call.remainingMs() === Infinity
+      ? { remainingMs: 0, isStream: true }
+      : { remainingMs: Math.round(call.remainingMs()) }),
   }));
 }
 

@@ -106,8 +106,10 @@ export interface CallUnderWay {
   readonly state: "running" | "queued" | "sent" | "unsent";
   /** Who calls a handler, or where a call goes; empty if that is not known. */
   readonly peer: string;
-  /** Until its deadline, milliseconds. Null for an open stream, which has none. */
-  readonly remainingMs: number | null;
+  /** Until its deadline, milliseconds. */
+  readonly remainingMs: number;
+  /** It is an open stream, which has no deadline. */
+  readonly isStream?: boolean;
 }
 
 /** What an operator can do to a node. */

@@ -5,6 +5,8 @@ import type { Calls } from "../options/calls.js";
 import type { ContextCalls, HandlerContext } from "../options/commands.js";
 import type { HandlerEnvironment, Invocation } from "./executor.js";
 
+const NOTHING_RECEIVED: AsyncIterable<never> = { async *[Symbol.asyncIterator]() {} };
+
 export function contextOf(invocation: Invocation, environment: HandlerEnvironment): HandlerContext {
   return new Proxy(new CallContext(invocation, environment), COPYABLE);
 }
@@ -71,6 +73,10 @@ class CallContext implements HandlerContext {
 
   get signal(): AbortSignal {
     return this.#invocation.signal;
+  }
+
+  get received(): AsyncIterable<unknown> {
+    return this.#invocation.received ?? NOTHING_RECEIVED;
   }
 
   get remainingMs(): () => number {

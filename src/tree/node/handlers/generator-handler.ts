@@ -3,7 +3,7 @@ import type { HandlerContext } from "../options/commands.js";
 
 /** One call of such a handler, whose input is valid. */
 export interface GeneratorHandler {
-  run(context: HandlerContext & { readonly received: AsyncIterable<unknown> }): AsyncIterable<unknown>;
+  run(context: HandlerContext): AsyncIterable<unknown>;
   /** Each resolves with the output of its schema, or rejects. Null without a schema. */
   readonly checkChunk: ((chunk: unknown) => Promise<unknown>) | null;
   readonly checkReceived: ((chunk: unknown) => Promise<unknown>) | null;

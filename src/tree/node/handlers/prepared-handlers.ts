@@ -83,7 +83,7 @@ function prepareRun(run: Handler, { output, received = null }: ChunkSchemas): Pr
   if (!isAsyncGenerator(run)) {
     return (input, invocation, environment) => {
       if (opensStream(invocation)) throw new Refusal("CONTRACT_MISMATCH", NO_GENERATOR);
-      return run(input as never, contextOf(invocation, environment) as never);
+      return run(input as never, contextOf(invocation, environment));
     };
   }
   const checkChunk = output && ((chunk: unknown) => checkOutput(output, chunk));

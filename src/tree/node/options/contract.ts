@@ -2,7 +2,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { InvalidOptionError } from "../../../base/errors.js";
 import { known, positiveInteger, record } from "../../../base/option-checks.js";
-import { assertCommandName, assertSchema, type HandlerContext, type StreamContext } from "./commands.js";
+import { assertCommandName, assertSchema, type HandlerContext } from "./commands.js";
 import type { ChunkOf, Duplex, Operation, ReceivedIn, Signature } from "./operation.js";
 
 type AnySignature = Signature<never, unknown, unknown, never>;
@@ -19,7 +19,7 @@ export type ServiceHandlers<Operations extends Contract> = {
     infer Returned
   >
     ? IsStream<Returned> extends true
-      ? (input: Taken, context: StreamContext<ReceivedIn<Returned>>) => AsyncGenerator<ChunkOf<Returned>, void>
+      ? (input: Taken, context: HandlerContext<ReceivedIn<Returned>>) => AsyncGenerator<ChunkOf<Returned>, void>
       : (input: Taken, context: HandlerContext) => Returned | PromiseLike<Returned>
     : never;
 };

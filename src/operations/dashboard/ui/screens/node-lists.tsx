@@ -64,7 +64,7 @@ export function Calls({ detail: { calls, totals } }: { detail: NodeDetail }) {
         Call: ({ name, id }) => <code title={id}>{name}</code>,
         State: ({ state }) => <Badge tone={CALL_TONES[state]}>{titled(state)}</Badge>,
         Peer: ({ state, peer }) => peer && `${state.endsWith("sent") ? "to" : "from"} ${peer}`,
-        "Time left": ({ remainingMs }) => (remainingMs === null ? "Open stream" : duration(remainingMs)),
+        "Time left": ({ remainingMs, isStream }) => (isStream === true ? "Open stream" : duration(remainingMs)),
       }}
     />
   );
