@@ -133,7 +133,7 @@ export class ServedLink {
 }
 
 function newExchange(packet: Packet): Exchange {
-  let resolve: Exchange["resolve"] = () => {};
+  let resolve!: Exchange["resolve"];
   const answer = new Promise<EncodedResult>((given) => (resolve = given));
   return { packet, answer, resolve };
 }

@@ -26,9 +26,9 @@ import { collect, source, streamOf, upTo } from "./kit.js";
 const within = { timeoutMs: PATIENCE_MS };
 const chunks = upTo(300).map((number) => (number % 50 === 0 ? randomBytes(30_000).toString("hex") : number));
 
-async function expectEchoAcrossTree(connect: () => Promise<Transport>): Promise<void> {
+async function echoesAcrossTree(connect: () => Promise<Transport>): Promise<unknown[]> {
   const ends: (() => Promise<void>)[] = [];
-  await using _ends = {
+  await using _ = {
     async [Symbol.asyncDispose]() {
       for (const end of ends.toReversed()) await end();
     },
@@ -46,19 +46,22 @@ async function expectEchoAcrossTree(connect: () => Promise<Transport>): Promise<
   const gateway = await join("shop.gateway", {});
   await gateway.until("SYNCHRONIZED", within);
   const echo = () => collect(streamCall(gateway, "shop.models", "echo", null, { send: streamOf(chunks), ...within }));
-  for (const _ of upTo(2)) expect(await Promise.all([echo(), echo()])).toEqual([chunks, chunks]);
+  // The later two can take the direct route.
+  return [...(await Promise.all([echo(), echo()])), ...(await Promise.all([echo(), echo()]))];
 }
 
 it("streams to a pool's member over NATS", async () => {
   const server = await startNatsServer();
   onTestFinished(() => server.stop());
-  await expectEchoAcrossTree(() => connectNats({ servers: server.url, tree: "shop" }));
+  expect(await echoesAcrossTree(() => connectNats({ servers: server.url, tree: "shop" }))).toEqual(
+    upTo(4).map(() => chunks),
+  );
 });
 
 it("streams to a pool's member over PostgreSQL", async () => {
   await using server = await startPostgres(await findPostgres());
   const options = { connectionString: server.connectionString, tree: "shop", secret: "s".repeat(32) };
-  await expectEchoAcrossTree(() => postgresTransport(options));
+  expect(await echoesAcrossTree(() => postgresTransport(options))).toEqual(upTo(4).map(() => chunks));
 });
 
 it.each([
@@ -76,7 +79,7 @@ it.each([
   const server = createServer((send, response) => {
     void collect(streamCall(shop, "shop", name, 2, { send })).then((got) => response.end(got.join(",")));
   }).listen(0, "127.0.0.1");
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   await once(server, "listening");
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const response = await fetch(url, { method: "POST", body: new Uint8Array(5_000_000) });

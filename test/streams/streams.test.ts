@@ -138,6 +138,7 @@ describe("cancellation", () => {
     await world.until(() => seen.begun === 1);
     readable.on("error", () => {}).destroy();
     await world.until(() => seen.ends.length === 1, "the end", 0);
+    expect(seen.ends).toEqual(["cancelled by the caller"]);
   });
 
   it.each([0, 1, 2, 3, 4, 5, 6])("%i iterations after the opening frees the slot at once", async (iterations) => {
@@ -162,17 +163,20 @@ describe("cancellation", () => {
     const abortIn = (left: number): void => (left === 0 ? stop.abort() : shop.clock.defer(() => abortIn(left - 1)));
     abortIn(iterations);
     await world.settle(Promise.all(cancelled));
-    await world.settle(Promise.all(upTo(500).map(() => open("count").next())), 100);
+    expect(await world.settle(Promise.all(upTo(500).map(() => open("count").next())), 100)).toHaveLength(500);
   });
 
   it("closes a web stream that waits for its next chunk", async () => {
     const { world, open } = await stage();
-    const cancelled = gate();
-    const send = new ReadableStream({ start: (controller) => controller.enqueue(1), cancel: () => cancelled.open() });
+    const cancelled = gate<string>();
+    const send = new ReadableStream({
+      start: (controller) => controller.enqueue(1),
+      cancel: () => cancelled.open("cancelled"),
+    });
     const stream = open("echo", null, { send });
     await world.settle(stream.next());
     await stream.return();
-    await cancelled.opened;
+    expect(await cancelled.opened).toBe("cancelled");
   });
 
   it("before the loop calls nothing", async () => {

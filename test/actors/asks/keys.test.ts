@@ -19,7 +19,9 @@ async function storedIn(scene: Scene, queue: string, id = "host") {
 }
 
 const questionOf = (key: string) =>
-  questionEntryOf("host", { type: "send", key, argument: { type: "keep", replyTo: "ask:1:shop" } } as never)!;
+  questionEntryOf("host", { type: "send", key, argument: { type: "keep", replyTo: "ask:1:shop" } } as never) as {
+    askId: string;
+  };
 
 describe.each(["plain", "client", "node", "live"] as const)("%s asks with a key", (from) => {
   it("and a repeat gets the first reply", async () => {

@@ -102,8 +102,8 @@ export function typeUnder(events: RecentEvents, key: string): string | undefined
 }
 
 function eventUnder(events: RecentEvents, key: string): Recent | undefined {
-  const receipts = [receiptOf(key, false), receiptOf(key, true)];
-  return decodeRecentEvents(events).findLast(([, , , , receipt]) => receipts.includes(receipt as number));
+  const [ignored, handled] = [receiptOf(key, false), receiptOf(key, true)];
+  return decodeRecentEvents(events).findLast(([, , , , receipt]) => receipt === ignored || receipt === handled);
 }
 
 /** Writes the events as one list. */

@@ -87,13 +87,16 @@ function prepareRun(run: Handler, { output, received = null }: ChunkSchemas): Pr
     };
   }
   const checkChunk = output && ((chunk: unknown) => checkOutput(output, chunk));
-  const invalid = (issues: string): Error => new InvalidInput(`a chunk of send: ${issues}`);
-  const checkReceived = received && ((chunk: unknown) => validate(received, chunk, invalid));
+  const checkReceived = received && ((chunk: unknown) => validate(received, chunk, invalidChunk));
   return (input, invocation, environment) => {
     if (!opensStream(invocation)) throw new Refusal("CONTRACT_MISMATCH", NO_STREAM);
     const generate = ((context: never) => run(input as never, context)) as GeneratorHandler["run"];
     return environment.generatorCalled({ run: generate, checkChunk, checkReceived }, invocation);
   };
+}
+
+function invalidChunk(issues: string): Error {
+  return new InvalidInput(`a chunk of send: ${issues}`);
 }
 
 function opensStream({ meta }: Invocation): boolean {
