@@ -61,9 +61,10 @@ async function finish(actors: Actors): Promise<void> {
   const [books, authors] = [actors.of("book"), actors.of("author")];
   assert.deepEqual((await books.get("posted"))?.context, { notes: ["input", "post", "last"] });
   await eventually(async () => assert.deepEqual((await books.get("told"))?.context, { notes: ["input", "message"] }));
-  const repeat = async (type: string) =>
-    (await authors.send("a", { type: "tell" }, { idempotencyKey: type })).isHandled;
-  assert.deepEqual([await repeat("tell"), await repeat("ignored")], [true, false]);
+  for (const type of ["tell", "ignored"]) {
+    const { isDuplicate, isHandled } = await authors.send("a", { type }, { idempotencyKey: type });
+    assert.deepEqual([isDuplicate, isHandled], [true, type === "tell"]);
+  }
   assert.deepEqual([await books.deadLetters(), await authors.deadLetters()], [[], []]);
 }
 

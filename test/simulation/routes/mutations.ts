@@ -93,7 +93,7 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
     edit("streams/served-stream.ts", "this.inflow.abort({ error: signal.reason });", "this.inflow.finish({});"),
     edit(
       "streams/served-stream.ts",
-      'abort({ error: new DOMException("the stream has ended", "AbortError") })',
+      'finish({ error: new DOMException("the stream has ended", "AbortError") })',
       "finish({})",
     ),
   ),
