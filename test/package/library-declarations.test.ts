@@ -51,7 +51,17 @@ export const spread = { ...machineAt(node, STOCK) };
 export const wrapped = { ask, reply };
 `;
 
+const STREAMING_LIBRARY = `
+import { contract, type Node, operation, streamCall, streamProgram } from "fractal-tree";
+
+declare const node: Node;
+export const speech = contract("speech", 1, { hear: operation<null, AsyncIterable<string>, unknown, Uint8Array>() });
+export const heard = streamCall(node, "shop.speech", speech.hear, null);
+export const wrapped = { streamCall, streamProgram };
+`;
+
 test.for([
+  ["exports a contract that streams", STREAMING_LIBRARY],
   ["wraps the functions which take an address", LIBRARY],
   ["exports asks and handles", ASKING_LIBRARY],
 ] as const)("a library that %s compiles with declarations", async ([, library]) => {

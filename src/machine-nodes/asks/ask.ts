@@ -35,12 +35,12 @@ type Creation<Input> = undefined extends Input
     ? { readonly input?: Input }
     : { readonly input: Input };
 
-interface DurableReceiver<Input> {
+type DurableReceiver<Input> = {
   /** Creates the actor if it does not exist. */
   readonly create?: Creation<Input>;
   /** A repeat with the same key applies nothing, and gets the first reply. A durable actor's own asks take none. */
   readonly idempotencyKey?: string;
-}
+};
 
 /** Only a durable kind has a version. */
 type ReceiverFor<To> = To extends string

@@ -168,8 +168,8 @@ export const CONFINED_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/confinement/confinement.ts",
-        find: "queue.callsMax = grant.callsMax;",
-        replace: "queue.callsMax = Infinity;",
+        find: "queue.callsMax = grant.callsMax *",
+        replace: "queue.callsMax = Infinity *",
       },
     ],
     withinSeeds: 60,

@@ -3,7 +3,7 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { InvalidOptionError } from "../../../base/errors.js";
 import { known, positiveInteger, record } from "../../../base/option-checks.js";
 import { assertCommandName, assertSchema, type HandlerContext } from "./commands.js";
-import type { ChunkOf, Duplex, Operation, ReceivedIn, Signature } from "./operation.js";
+import type { ChunkOf, Operation, ReceivedIn, Signature } from "./operation.js";
 
 type AnySignature = Signature<never, unknown, unknown, never>;
 
@@ -30,6 +30,12 @@ type IsStream<Returned> = [Returned] extends [Date & AsyncIterable<unknown>]
   : [Returned] extends [AsyncIterable<unknown>]
     ? true
     : false;
+
+/**
+ * The output of an operation that streams. `received` is for the compiler alone, and has the type of the caller's chunks.
+ * It is not exported, so that the declarations of a user's contract spell it out.
+ */
+type Duplex<Chunk, Received> = AsyncIterable<Chunk> & { readonly received?: readonly [Received] };
 
 type InputOf<Schema> = Schema extends StandardSchemaV1 ? StandardSchemaV1.InferInput<Schema> : never;
 type OutputOf<Schema> = Schema extends StandardSchemaV1 ? StandardSchemaV1.InferOutput<Schema> : never;

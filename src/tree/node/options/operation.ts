@@ -29,12 +29,6 @@ export interface Operation<Input, Output, Taken = Input, Returned = Output, Erro
 /** An operation as its callers see it. */
 export type Callable<Input, Output, Errors = unknown> = Operation<Input, Output, unknown, never, Errors>;
 
-/** The output of an operation that streams, with the type of the chunks that go the other way. */
-export interface Duplex<Chunk, Received> extends AsyncIterable<Chunk> {
-  /** For the compiler alone. */
-  readonly received?: readonly [Received];
-}
-
 export type ChunkOf<Output> = Output extends AsyncIterable<infer Chunk> ? Chunk : never;
 
 export type ReceivedIn<Output> = "received" extends keyof Output
