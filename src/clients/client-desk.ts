@@ -77,7 +77,7 @@ export class ClientDesk implements ChildrenPort {
 
   connectionChanged(connected: boolean): void {
     this.#judge.forgive(this.#core.now());
-    if (connected) for (const link of this.links.open()) link.channel?.reconnected();
+    if (connected) for (const link of this.links.open()) link.channel?.reconnected?.();
   }
 
   /** Tells the clients, once, to look for the next root. */

@@ -2,7 +2,7 @@
 import { unlessAborted } from "../../base/async/abort.js";
 import { ChildExistsError, InvalidOptionError } from "../../base/errors.js";
 import { record } from "../../base/option-checks.js";
-import { createNode } from "../../nodes/create-node.js";
+import { nodeTemplate } from "../../nodes/create-node.js";
 import { type AllNodeOptions, withoutMachines } from "../../machine-nodes/children.js";
 import type { MachineNodeOptions } from "../../node-api/machine-options.js";
 import type { Node } from "../../node-api/node.js";
@@ -40,7 +40,7 @@ export function addChildren(node: Node, nodeOptions: AllNodeOptions, children: C
     throw new InvalidOptionError("children", children, "a function that returns a list, and is not async");
   }
   const runtime = runtimeOf(node);
-  const resolved = resolveNodeOptions(withoutMachines({ ...nodeOptions, children }, createNode));
+  const resolved = resolveNodeOptions(withoutMachines({ ...nodeOptions, children }, nodeTemplate));
   for (const { id, critical, owned } of resolved.children) {
     if (runtime.children.get(id) !== undefined) throw new ChildExistsError(`${node.path}.${id}`);
     runtime.children.declare(id, critical, { isRemote: owned === null });

@@ -15,7 +15,7 @@
  * BAT1. Messages leave in the order in which they were added, and none waits for a timer.
  * BAT2. A batch leaves as one frame, unless `countForFrame` has to cut it.
  *
- * `Channel` extends this class, so that an idle link needs no second object.
+ * `Channel` and `LocalChannel` extend this class, so that an idle link needs no second object.
  */
 import { endOfJob } from "../../base/time/batch.js";
 import type { Clock } from "../../base/time/clock.js";

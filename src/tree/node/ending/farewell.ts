@@ -92,7 +92,7 @@ export class Farewell {
     if (this.hasAnswered || !how.mayBroadcast)
       for (const link of Array.from(children.everyone()))
         if (this.#goesOn(link)) children.sendLeaving(link, reason, lastWord);
-    if (how.mayBroadcast && !core.isClient) children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason });
+    if (how.mayBroadcast && !core.isClient) children.sendLeavingToAll(reason);
   }
 
   /**

@@ -18,7 +18,6 @@ function parentEnd(session = "s", clock = new SimulatedClock(), overrides: Parti
   const port: ChannelPort = {
     clock,
     maxPayloadBytes: 1_048_576,
-    isLocal: false,
     get heardAtMs() {
       return clock.now();
     },

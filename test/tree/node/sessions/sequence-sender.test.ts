@@ -1,12 +1,12 @@
 /** How a session fills the gap that an outage has left, when every acknowledgement comes after the timeout. */
 import { expect, it } from "vitest";
 import { realClock } from "../../../../src/base/time/real-clock.js";
-import { RetransmittingSender } from "../../../../src/tree/session/sequence-sender.js";
+import { SequenceSender } from "../../../../src/tree/session/sequence-sender.js";
 
 /** Returns a function that lets the timeout pass, acknowledges `seq`, and returns how many messages that repeats. */
 function slowPeerAfter(messages: number): (seq: number) => number {
   let repeated = 0;
-  const sender = new RetransmittingSender({
+  const sender = new SequenceSender({
     clock: realClock,
     wakeAt: () => {},
     isFullPeer: true,
@@ -19,7 +19,7 @@ function slowPeerAfter(messages: number): (seq: number) => number {
   });
   while (sender.sentSeq < messages) sender.take({ kind: "ack.frame", seq: 0 });
   return (seq) => {
-    sender.written(messages, 0);
+    sender.written(0);
     sender.wake(Infinity);
     repeated = 0;
     sender.acknowledge(seq);

@@ -1,0 +1,71 @@
+/** Starts the children of one declaration with a `machine`, below one parent. */
+import { exitOfEnd } from "../tree/supervision/exit.js";
+import { killNode, startNode, stopNode } from "../tree/supervision/in-process.js";
+import type { ChildExit, StartContext, StartedChild, Starter } from "../tree/supervision/starter.js";
+import type { ChildLink } from "../tree/node/children/child-link.js";
+import type { NodeRuntime } from "../tree/node/runtime.js";
+import { isGuard } from "../confinement/actor-rules.js";
+import type { SingletonInput } from "../node-api/machine-options.js";
+import type { Endpoint, Node } from "../node-api/node.js";
+import { proxyOf, setProxy } from "../node-api/proxy.js";
+import { type MachineHost, machineHostOf } from "./host.js";
+import { expectWatchers, keepLastView } from "./views/last-views.js";
+
+/** Makes a node from options that were checked before. @throws InvalidPathError */
+export type NodeTemplate = (path: string, input: unknown) => Node;
+
+export class MachineStarter implements Starter {
+  readonly #parent: NodeRuntime;
+  readonly #template: NodeTemplate;
+  readonly #input: unknown;
+
+  constructor(parent: NodeRuntime, template: NodeTemplate, input: unknown) {
+    this.#parent = parent;
+    this.#template = template;
+    this.#input = input;
+  }
+
+  async start({ id, path, token, args = this.#input, booted, signal }: StartContext): Promise<StartedChild> {
+    const parent = this.#parent;
+    const link = parent.children.get(id) as ChildLink;
+    const input = token !== undefined && typeof args === "function" ? (args as SingletonInput)({ token }) : args;
+    const host = machineHostOf(this.#template(path, input)) as MachineHost;
+    const { node, runtime } = host;
+    expectWatchers(link, host.history);
+    setProxy(runtime.core, proxyBelow(parent));
+    booted([node.boot]);
+    // The node announces itself at once, and its supervisor is in the middle of a step.
+    await Promise.resolve();
+    await startNode(node, signal);
+    return new StartedMachine(parent, link, host);
+  }
+}
+
+class StartedMachine implements StartedChild {
+  readonly exited: Promise<ChildExit>;
+  readonly #node: Node;
+
+  constructor(parent: NodeRuntime, link: ChildLink, { node, runtime, history }: MachineHost) {
+    this.#node = node;
+    this.exited = node.ended.then((reason) => {
+      keepLastView(parent, link, history);
+      return exitOfEnd(reason, runtime.lastFailure);
+    });
+  }
+
+  stop(timeoutMs: number): void {
+    void stopNode(this.#node, timeoutMs);
+  }
+
+  kill(): void {
+    void killNode(this.#node);
+  }
+}
+
+/**
+ * Calls through a proxy share its routes, and can outlive the child. They skip the nodes between the two, so a node with
+ * `authorize` or `confine` is no proxy, and nor is one above it.
+ */
+function proxyBelow({ core, userNode }: NodeRuntime): Endpoint | null {
+  return isGuard(core) ? null : (proxyOf(core) ?? (userNode as Node | null));
+}
