@@ -96,3 +96,44 @@ it("reports a timer's step to a port that has begun to follow since the last eve
   fire?.();
   expect(steps).toEqual([INIT_TIMEOUT.type]);
 });
+
+it("shows a stopped actor to a reader that comes after the stop", () => {
+  const { run } = startedRun();
+  run.send(requested(NONE));
+  run.send(SHUTDOWN);
+  run.stop();
+  expect(run.actor.getSnapshot()).toMatchObject({ value: "DISCONNECTED", status: "stopped" });
+});
+
+it("stops an actor at once that has been read", () => {
+  const { run } = startedRun();
+  const { actor } = run;
+  run.stop();
+  expect(actor.getSnapshot().status).toBe("stopped");
+});
+
+it("shows the stop to the option inspect", () => {
+  const seen: string[] = [];
+  const { run } = startedRun((event) => void (event.type === "@xstate.snapshot" && seen.push(event.event.type)));
+  run.stop();
+  expect(seen).toEqual(["xstate.init", "xstate.stop"]);
+});
+
+it("leaves no timer after its stop", () => {
+  const { run, timers } = startedRun();
+  for (const event of [requested(NONE), FAULT, cleanedUp(500)]) run.send(event);
+  expect(timers.size).toBe(1);
+  run.stop();
+  expect(timers.size).toBe(0);
+});
+
+it("drops the events that wait when an effect stops it", () => {
+  const { run, port, entered } = startedRun();
+  port.onEntered = (state) => {
+    if (state !== "SYNCHRONIZED") return;
+    run.send(FAULT);
+    run.stop();
+  };
+  run.send(requested(NONE));
+  expect(entered.at(-1)).toBe("SYNCHRONIZED");
+});

@@ -36,7 +36,7 @@ async function workOfStop(size: number, add: Add) {
 
   expect(exits.map(({ exit }) => exit.kind)).toEqual(Array.from({ length: size }, () => "shutdown"));
   const work = {
-    stepsPerNode: steps.mock.calls.length / (size + 1),
+    stepsPerChild: steps.mock.calls.filter(([, , { id }]) => id !== "shop").length / size,
     views: views.mock.calls.length,
     encodedNotices: encodedNotices.mock.calls.length,
     dropped: dropped.length,
@@ -50,8 +50,8 @@ test.each<[string, Add]>([
   ["node", (parent, id) => parent.startChild({ id, start })],
   ["machine", (parent, id) => parent.startChild({ id, machine })],
 ])("a stop costs each idle %s child one order and one farewell", async (_, add) => {
-  // One step is the shutdown, and the other is XState's stop of the actor.
-  const work = { stepsPerNode: 2, views: 0, encodedNotices: 0, dropped: 0, framesPerChild: 2 };
+  // The step is the shutdown. A child's actor that nobody has read does without XState's stop.
+  const work = { stepsPerChild: 1, views: 0, encodedNotices: 0, dropped: 0, framesPerChild: 2 };
   expect(await workOfStop(20, add)).toEqual(work);
   expect(await workOfStop(40, add)).toEqual(work);
 });

@@ -1,5 +1,5 @@
 /** Runs the coordination machine of one node as an XState actor, and passes its effects to the runtime. */
-import { type Actor, createActor, type InspectionEvent, type Subscription } from "xstate";
+import { type Actor, createActor, type InspectionEvent, type SnapshotFrom, type Subscription } from "xstate";
 import {
   type CoordinationEffect,
   type CoordinationEvent,
@@ -31,12 +31,17 @@ export function coordinationInput(options: MachineOptions, hasUplink: boolean): 
 }
 
 export class CoordinationRun {
-  readonly actor: CoordinationActor;
+  readonly #actor: CoordinationActor;
   readonly #port: EffectPort;
   readonly #clock: Clock;
   /** Null unless the port follows the steps. With any observer, XState copies each inspection event: 20 in a leaf's life. */
   #inspection: Subscription | null = null;
   #isRunning = false;
+  /** Whether the actor has ever had a timer, or could be observed. XState's stop otherwise only sets its status. */
+  #needsStop: boolean;
+  #isInEffect = false;
+  /** The run has stopped, but XState's stop waits for the first reader of `actor`. */
+  #isStopDue = false;
 
   constructor(
     id: string,
@@ -48,12 +53,24 @@ export class CoordinationRun {
     const input = coordinationInput(options, hasUplink);
     this.#port = port;
     this.#clock = clock;
-    this.actor = createActor(coordinationMachine, { id, input, clock: this, ...(inspect !== null && { inspect }) });
-    this.actor.on("*", (effect) => this.#carryOut(effect));
+    this.#needsStop = inspect !== null;
+    this.#actor = createActor(coordinationMachine, { id, input, clock: this, ...(inspect !== null && { inspect }) });
+    this.#actor.on("*", (effect) => this.#carryOut(effect));
+  }
+
+  get actor(): CoordinationActor {
+    this.#needsStop = true;
+    if (this.#isStopDue) this.#stopActor();
+    return this.#actor;
+  }
+
+  /** For the machine's state and context. Only the snapshot of `actor` has the right status after a stop. */
+  get snapshot(): SnapshotFrom<typeof coordinationMachine> {
+    return this.#actor.getSnapshot();
   }
 
   start(): void {
-    this.actor.start();
+    this.#actor.start();
     this.#isRunning = true;
   }
 
@@ -61,14 +78,23 @@ export class CoordinationRun {
   send(event: CoordinationEvent): void {
     if (!this.#isRunning) return;
     this.#updateInspection();
-    this.actor.send(event);
+    this.#actor.send(event);
   }
 
+  /** Postpones XState's stop where nobody can tell, because it costs as much as the step of the shutdown. */
   stop(): void {
+    // During a step, XState's stop must drop the events that wait.
+    const canWait = this.#isRunning && !this.#needsStop && !this.#isInEffect;
     this.#isRunning = false;
+    if (canWait) this.#isStopDue = true;
+    else this.#stopActor();
+  }
+
+  #stopActor(): void {
+    this.#isStopDue = false;
     // XState marks a snapshot as stopped only if the actor has started.
-    this.actor.start();
-    this.actor.stop();
+    this.#actor.start();
+    this.#actor.stop();
   }
 
   /**
@@ -76,7 +102,8 @@ export class CoordinationRun {
    * clears these. SYNCHRONIZED has no timer, so a node that gets there in one step, as a leaf does, needs none.
    */
   setTimeout(callback: () => void, delayMs: number): Timer | null {
-    if (this.actor.getSnapshot().value === "SYNCHRONIZED") return null;
+    if (this.snapshot.value === "SYNCHRONIZED") return null;
+    this.#needsStop = true;
     return this.#clock.setTimeout(callback, delayMs);
   }
 
@@ -86,11 +113,13 @@ export class CoordinationRun {
 
   /** An effect that throws must not stop the actor or end the process. */
   #carryOut(effect: CoordinationEffect): void {
+    this.#isInEffect = true;
     try {
       this.#port.emitted(effect);
     } catch (error) {
       surface(error);
     }
+    this.#isInEffect = false;
     this.#updateInspection();
   }
 
