@@ -75,7 +75,8 @@ function select(this: AnyActor, ...args: unknown[]): Selection {
   };
 }
 
-function guarded<Value>(system: object, listener: Listener<Value> | undefined): Listener<Value> {
+/** Returns a listener that logs the errors of the given one. */
+export function guarded<Value>(system: object, listener: Listener<Value> | undefined): Listener<Value> {
   if (listener === undefined) return ignore;
   const complain = (error: unknown): void => reportListenerError(system, error);
   return (value) => callUser(listener, value, complain);

@@ -33,7 +33,7 @@ import { ChildContexts } from "./child-contexts.js";
 import { withoutSurplus } from "./child-pruner.js";
 import { ACTION_FAILED, type CrashCause } from "../steps/crash-cause.js";
 import { CrashTrail } from "../steps/crash-trail.js";
-import { guardInspectorsOf, guardListenersOf, type ListenerOwner, subscribeUnguarded } from "./guarded-listeners.js";
+import { guardListenersOf, type ListenerOwner, subscribeUnguarded } from "./guarded-listeners.js";
 import { takeInspectionOf } from "./own-inspection.js";
 import { type AnySnapshot, guardLogicOf, hasActions, type SystemOwner } from "./guarded-logic.js";
 import { type Step, STOP, STOP_CHILD } from "./held-step.js";
@@ -234,8 +234,7 @@ export class GuardedSystem implements SystemOwner, ListenerOwner {
     const { system } = root;
     const { host, machine, parent } = this.#options;
     Reflect.set(system, OWNER, this);
-    takeInspectionOf(root, this.#inspect.bind(this));
-    guardInspectorsOf(system); // GSY5
+    takeInspectionOf(root, this.#inspect.bind(this)); // GSY5
     guardRelayOf(system);
     surround(system, { node: host });
     if (parent !== undefined) lendParent(system, machine, parent);

@@ -5,6 +5,7 @@
  * All systems share the methods, because a replica may run tens of thousands.
  */
 import { type AnyActor, type InspectionEvent, type Observer, type Subscription, toObserver } from "xstate";
+import { guarded } from "./guarded-listeners.js";
 
 const INSPECTION = Symbol("inspection");
 
@@ -21,7 +22,7 @@ interface InspectedSystem {
   readonly [INSPECTION]: Inspection;
 }
 
-/** `owner` must be the system's only observer so far. */
+/** `owner` must be the system's only observer so far. Later ones are guarded, as by `guardInspectorsOf`. */
 export function takeInspectionOf(root: AnyActor, owner: Listener): void {
   const inspection: Inspection = { rootId: root.sessionId, owner, observers: null };
   Object.assign(root.system, { [INSPECTION]: inspection, _sendInspectionEvent: send, inspect });
@@ -36,7 +37,7 @@ function send(this: InspectedSystem, event: InspectionEvent): void {
 
 function inspect(this: InspectedSystem, given: Observer<InspectionEvent> | Listener): Subscription {
   const observers = (this[INSPECTION].observers ??= new Set());
-  const observer = toObserver(given);
+  const observer = { next: guarded(this, toObserver(given).next) };
   observers.add(observer);
   return { unsubscribe: () => void observers.delete(observer) };
 }
