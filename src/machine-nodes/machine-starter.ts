@@ -1,8 +1,11 @@
 /** Starts the children of one declaration with a `machine`, below one parent. */
 import { exitOfEnd } from "../tree/supervision/exit.js";
 import { killNode, startNode, stopNode } from "../tree/supervision/in-process.js";
+import type { ExitListener, InnerStartedChild } from "../tree/supervision/spawned.js";
 import type { ChildExit, StartContext, StartedChild, Starter } from "../tree/supervision/starter.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
+import type { EndReason } from "../tree/node/core/events.js";
+import type { EndListener } from "../tree/node/ending/ending.js";
 import type { NodeRuntime } from "../tree/node/runtime.js";
 import { isGuard } from "../confinement/actor-rules.js";
 import type { SingletonInput } from "../node-api/machine-options.js";
@@ -41,24 +44,40 @@ export class MachineStarter implements Starter {
   }
 }
 
-class StartedMachine implements StartedChild {
-  readonly exited: Promise<ChildExit>;
-  readonly #node: Node;
+class StartedMachine implements InnerStartedChild, EndListener {
+  readonly #parent: NodeRuntime;
+  readonly #link: ChildLink;
+  readonly #host: MachineHost;
+  #listener: ExitListener | null = null;
 
-  constructor(parent: NodeRuntime, link: ChildLink, { node, runtime, history }: MachineHost) {
-    this.#node = node;
-    this.exited = node.ended.then((reason) => {
-      keepLastView(parent, link, history);
-      return exitOfEnd(reason, runtime.lastFailure);
-    });
+  constructor(parent: NodeRuntime, link: ChildLink, host: MachineHost) {
+    this.#parent = parent;
+    this.#link = link;
+    this.#host = host;
+  }
+
+  get exited(): Promise<ChildExit> {
+    const { node, runtime } = this.#host;
+    return node.ended.then((reason) => exitOfEnd(reason, runtime.lastFailure));
+  }
+
+  whenExited(listener: ExitListener): void {
+    this.#listener = listener;
+    this.#host.runtime.whenEnded(this);
+  }
+
+  nodeEnded(reason: EndReason): void {
+    const { history, runtime } = this.#host;
+    keepLastView(this.#parent, this.#link, history);
+    this.#listener?.exited(exitOfEnd(reason, runtime.lastFailure));
   }
 
   stop(timeoutMs: number): void {
-    void stopNode(this.#node, timeoutMs);
+    void stopNode(this.#host.node, timeoutMs);
   }
 
   kill(): void {
-    void killNode(this.#node);
+    void killNode(this.#host.node);
   }
 }
 
