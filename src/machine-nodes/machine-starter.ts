@@ -1,8 +1,8 @@
 /** Starts the children of one declaration with a `machine`, below one parent. */
 import { exitOfEnd } from "../tree/supervision/exit.js";
 import { killNode, startNode, stopNode } from "../tree/supervision/in-process.js";
-import type { ExitListener, InnerStartedChild } from "../tree/supervision/spawned.js";
-import type { ChildExit, StartContext, StartedChild, Starter } from "../tree/supervision/starter.js";
+import type { ExitListener, InnerStartedChild, PromptStarter } from "../tree/supervision/spawned.js";
+import type { ChildExit, StartContext, StartedChild } from "../tree/supervision/starter.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
 import type { EndReason } from "../tree/node/core/events.js";
 import type { EndListener } from "../tree/node/ending/ending.js";
@@ -17,12 +17,15 @@ import { expectWatchers, keepLastView } from "./views/last-views.js";
 /** Makes a node from options that were checked before. @throws InvalidPathError */
 export type NodeTemplate = (path: string, input: unknown) => Node;
 
-export class MachineStarter implements Starter {
+export class MachineStarter implements PromptStarter {
+  /** Only telemetry can give such a child a hook, for which its start would wait. */
+  readonly isPrompt: boolean;
   readonly #parent: NodeRuntime;
   readonly #template: NodeTemplate;
   readonly #input: unknown;
 
   constructor(parent: NodeRuntime, template: NodeTemplate, input: unknown) {
+    this.isPrompt = parent.core.options.telemetry === null;
     this.#parent = parent;
     this.#template = template;
     this.#input = input;
@@ -39,7 +42,7 @@ export class MachineStarter implements Starter {
     booted([node.boot]);
     // The node announces itself at once, and its supervisor is in the middle of a step.
     await Promise.resolve();
-    await startNode(node, signal);
+    await startNode(node, this.isPrompt ? null : signal);
     return new StartedMachine(parent, link, host);
   }
 }
