@@ -8,7 +8,7 @@ import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
 import type { EndReason } from "../core/events.js";
 import type { Uplink } from "../parent/uplink.js";
-import { type Patience, untilHeard, untilTrue } from "./shutdown.js";
+import { deliverOnWire, type Patience, untilHeard, untilTrue } from "./shutdown.js";
 import type { StopTime } from "./stop-time.js";
 
 export interface FarewellPort {
@@ -41,16 +41,21 @@ export class Farewell {
     this.#goesOn = goesOn;
   }
 
-  async say(reason: EndReason, why: string, { isTree }: { readonly isTree: boolean }): Promise<void> {
-    const { core, uplink, work } = this.#port;
-    work.flushDocuments();
+  /** Returns null if the node can end at once. */
+  say(reason: EndReason, why: string, how: { readonly isTree: boolean }): Promise<void> | null {
+    this.#port.work.flushDocuments();
     this.#handOver();
     const delivered = this.#untilDelivered();
-    if (delivered !== null) await delivered;
-    if (core.isOver) return;
+    if (delivered === null) return this.#leave(reason, why, how);
+    return delivered.then(() => this.#leave(reason, why, how) ?? undefined);
+  }
+
+  #leave(reason: EndReason, why: string, { isTree }: { readonly isTree: boolean }): Promise<void> | null {
+    const { core, uplink } = this.#port;
+    if (core.isOver) return null;
     this.#leaveChildren(why, { staysOpen: false, mayBroadcast: !isTree });
     uplink?.announcer.retire();
-    if (!uplink?.channel) return;
+    if (!uplink?.channel) return null;
     const result = core.machine?.result;
     const isResultAwaited = Boolean(result) && uplink.isFollowed;
     const isOwing = isResultAwaited || uplink.channel.acknowledgedSeq < uplink.channel.sentSeq;
@@ -59,7 +64,7 @@ export class Farewell {
     else uplink.send({ kind: "status.leaving", seq: 0, reason: why, ...(result && { result }) });
     this.isSaid = true;
     // Of what is sent after the farewell, such as refusals, nothing is acknowledged any more.
-    await untilHeard(core, uplink, this.#lastPatience(isOwing));
+    return deliverOnWire(uplink) ? null : untilHeard(core, uplink, this.#lastPatience(isOwing));
   }
 
   /**
