@@ -13,6 +13,7 @@ export interface Server extends AsyncDisposable {
 }
 
 export async function startServerFor({ server, measures }: Workload): Promise<Server> {
+  if (server === "none") return { ...together(), url: "", cpuMicros: () => 0 };
   if (server === "NATS") {
     const nats = await startNatsServer();
     return { ...together(nats), url: nats.url, cpuMicros: () => cpuMicrosOf(nats.pid) };

@@ -24,7 +24,7 @@ type RunSlice = (operations: number) => Promise<void>;
 export interface Workload {
   readonly name: string;
   readonly measures: "CPU" | "latency" | "rate";
-  readonly server: "NATS" | "PostgreSQL";
+  readonly server: "NATS" | "PostgreSQL" | "none";
   readonly processes: 1 | 2;
   readonly slices: number;
   /** The operations of one slice. */
@@ -34,6 +34,7 @@ export interface Workload {
 }
 
 const NODES = { server: "NATS", processes: 2 } as const;
+const THREAD = { server: "none", processes: 1 } as const;
 const REPLICAS = { server: "PostgreSQL", processes: 2 } as const;
 
 export const WORKLOADS: readonly Workload[] = [
@@ -41,6 +42,8 @@ export const WORKLOADS: readonly Workload[] = [
   { name: "calls-128", measures: "CPU", ...NODES, slices: 60, operations: 1_280, open: (each) => openCalls(each, 128) },
   { name: "asks-1", measures: "CPU", ...NODES, slices: 40, operations: 100, open: (each) => openAsks(each, 1) },
   { name: "asks-128", measures: "CPU", ...NODES, slices: 40, operations: 640, open: (each) => openAsks(each, 128) },
+  { name: "thread-asks", measures: "CPU", ...THREAD, slices: 60, operations: 500, open: openThreadAsks },
+  { name: "machine-asks", measures: "CPU", ...THREAD, slices: 60, operations: 500, open: openMachineAsks },
   { name: "tasks", measures: "CPU", ...REPLICAS, slices: 20, operations: 1_000, open: openTasks },
   // With two replicas, the batches of events differ too much from run to run.
   { name: "events", measures: "CPU", ...REPLICAS, processes: 1, slices: 25, operations: 400, open: openEvents },
@@ -63,8 +66,56 @@ async function openCalls(settings: ProcessSettings, inFlight: number): Promise<R
 }
 
 async function openAsks(settings: ProcessSettings, inFlight: number): Promise<RunSlice> {
-  const { machineAt, reply } = await load(settings.folder, "fractal-tree");
-  const { createMachine } = await load(settings.folder, "xstate");
+  const { machineAt } = await load(settings.folder, "fractal-tree");
+  const machine = await echoMachine(settings);
+  const node = await openNode(settings, { machine });
+  if (settings.isFirst) return onlyServe;
+  const worker = machineAt(node, `${settings.name}.worker`);
+  return (operations) => repeat(operations, inFlight, () => worker.ask({ type: "echo", input: PAYLOAD }));
+}
+
+/** Plain code asks a supervised machine in the same thread, one ask at a time. */
+async function openThreadAsks(settings: ProcessSettings): Promise<RunSlice> {
+  const { machineAt } = await load(settings.folder, "fractal-tree");
+  const node = await openThread(settings, [{ id: "worker", machine: await echoMachine(settings) }]);
+  const worker = machineAt(node, `${settings.name}.worker`);
+  return (operations) => repeat(operations, 1, () => worker.ask({ type: "echo", input: PAYLOAD }));
+}
+
+/** A supervised machine asks its sibling in the same thread, one ask at a time. */
+async function openMachineAsks(settings: ProcessSettings): Promise<RunSlice> {
+  const { ask, machineAt } = await load(settings.folder, "fractal-tree");
+  const { assign, createMachine } = await load(settings.folder, "xstate");
+  const machine = createMachine({
+    types: {} as { context: { left: number }; events: { type: "run"; count: number } },
+    context: { left: 0 },
+    initial: "idle",
+    states: {
+      idle: { on: { run: { target: "asking", actions: assign({ left: ({ event }) => event.count }) } } },
+      asking: {
+        entry: assign({ left: ({ context }) => context.left - 1 }),
+        invoke: {
+          src: ask(`${settings.name}.worker`),
+          input: { event: { type: "echo", input: PAYLOAD } },
+          onDone: [{ guard: ({ context }) => context.left > 0, target: "asking", reenter: true }, { target: "idle" }],
+        },
+      },
+    },
+  });
+  const children = [
+    { id: "worker", machine: await echoMachine(settings) },
+    { id: "asker", machine },
+  ];
+  const asker = machineAt(await openThread(settings, children), `${settings.name}.asker`);
+  return async (count) => {
+    await asker.send({ type: "run", count });
+    await asker.until("idle", { timeoutMs: PATIENCE_MS });
+  };
+}
+
+async function echoMachine({ folder }: ProcessSettings): Promise<AnyStateMachine> {
+  const { reply } = await load(folder, "fractal-tree");
+  const { createMachine } = await load(folder, "xstate");
   const machine = createMachine({
     types: {} as { events: { type: "echo"; input: unknown; replyTo: string } },
     on: {
@@ -76,10 +127,18 @@ async function openAsks(settings: ProcessSettings, inFlight: number): Promise<Ru
       },
     },
   });
-  const node = await openNode(settings, { machine });
-  if (settings.isFirst) return onlyServe;
-  const worker = machineAt(node, `${settings.name}.worker`);
-  return (operations) => repeat(operations, inFlight, () => worker.ask({ type: "echo", input: PAYLOAD }));
+  return machine;
+}
+
+async function openThread(
+  { folder, name }: ProcessSettings,
+  children: readonly { readonly id: string; readonly machine: AnyStateMachine }[],
+): Promise<Node> {
+  const { createNode, memoryTransport } = await load(folder, "fractal-tree");
+  const node = createNode({ path: name, transport: memoryTransport(), children });
+  await node.start();
+  await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  return node;
 }
 
 /** The first process runs the child `worker` with these options, and the second one runs its parent. */
