@@ -2,6 +2,7 @@
 import { rememberLatest } from "../base/remember-latest.js";
 import { OWED_MAX } from "../statechart/owed-replies.js";
 import type { Meta } from "../tree/protocol/messages.js";
+import { isPath } from "../tree/protocol/path.js";
 import { addressOf, type Reply } from "../tree/protocol/reply.js";
 import type { Sender } from "../statechart/steps/step-marks.js";
 import type { NodeCore } from "../tree/node/core/core.js";
@@ -29,7 +30,9 @@ export class OpenAsks {
   /** By the ask's id. They are bounded and expire, because the ask of a durable actor may end in another process. */
   readonly #expectations = new Map<string, Expectation>();
 
+  /** Does nothing for a node's path, because only the senders to actors call `awaitsReplyOf`. */
   expect(askId: string, expectation: Expectation): void {
+    if (isPath(expectation.receiver)) return;
     rememberLatest(this.#expectations, askId, expectation, OWED_MAX);
   }
 

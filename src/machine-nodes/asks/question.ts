@@ -8,6 +8,7 @@ import type { AskInput } from "../../statechart/ask-snapshot.js";
 import { surroundingsOf } from "../../statechart/host.js";
 import { requireHost } from "../../statechart/logic.js";
 import { eventProblem } from "../../statechart/view.js";
+import { questionOf } from "../../tree/protocol/reply.js";
 import { addService } from "../../tree/node/core/services.js";
 import { actorCode, type ActorQuestion, loadActorRoutes } from "../../events/actor-routes.js";
 import { refuseQuestion } from "../../events/refusals.js";
@@ -59,7 +60,7 @@ export function receiverOf(to: AskTarget, { id }: AskInput): string {
 
 export function sendQuestion(system: object, to: AskTarget, input: AskInput, replyTo: string, timeoutMs: number): void {
   const { id, create, idempotencyKey } = input;
-  const event = { ...input.event, replyTo };
+  const event = questionOf(input.event, replyTo);
   const receiver = receiverOf(to, input);
   if (typeof to === "function" || id === undefined)
     return outwardPort(system, receiver, (sent) => postEvent(system, receiver, sent, timeoutMs)).send(event);

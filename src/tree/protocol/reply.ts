@@ -61,9 +61,26 @@ export function replyToFor(askId: string, { path, actor }: Asker): string {
   return actor === undefined ? atNode : `${atNode}:${actor.kind}/${actor.id}`;
 }
 
+/** Returns a shallow copy of the event with this `replyTo`. */
+export function questionOf<Event extends object>(event: Event, replyTo: string): Event & { replyTo: string } {
+  // On Node.js 20, a literal that begins with a spread and adds a field gives each question a hidden class of its own.
+  return { __proto__: Object.prototype, ...event, replyTo };
+}
+
+/** The last `replyTo` that was parsed. A question and its reply have theirs read about six times on their way. */
+let lastReplyTo = "";
+let lastAddress: ReplyAddress | null = null;
+
 /** Returns null for anything but a `replyTo` that an ask could have made. */
 export function addressOf(replyTo: unknown): ReplyAddress | null {
   if (typeof replyTo !== "string") return null;
+  if (replyTo === lastReplyTo) return lastAddress;
+  lastAddress = parseAddress(replyTo);
+  lastReplyTo = replyTo;
+  return lastAddress;
+}
+
+function parseAddress(replyTo: string): ReplyAddress | null {
   const match = REPLY_TO.exec(replyTo);
   if (match === null) return null;
   const [, askId = "", path = "", kind, id = ""] = match;
