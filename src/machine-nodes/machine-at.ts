@@ -13,7 +13,7 @@ import {
 import { EventStream } from "../base/event-stream.js";
 import { codeOf, propertyOf, textOf } from "../base/mishaps.js";
 import { known, record, withMethods } from "../base/option-checks.js";
-import { PARENT_TARGET, QUESTION_HEADERS } from "../tree/protocol/machine-events.js";
+import { MACHINE_SEND, PARENT_TARGET, QUESTION_HEADERS } from "../tree/protocol/machine-events.js";
 import { assertPath } from "../tree/protocol/path.js";
 import type { AddressWithin } from "../statechart/address.js";
 import {
@@ -32,7 +32,7 @@ import { NODE_DEFAULTS } from "../tree/node/options/defaults.js";
 import { FOLLOW_MACHINE, type FollowQuestion, machineContract, type StepCursor } from "./views/operations.js";
 import type { AnswerTo, QuestionIn } from "../statechart/ask-types.js";
 import { runtimeOf } from "../node-api/runtime-of.js";
-import { askFrom } from "./asks/plain-ask.js";
+import { askFrom, type SendQuestion } from "./asks/plain-ask.js";
 
 /**
  * The machine of a node, as `machineAt` returns it. Every method rejects with `MachineError` or `CommandError`.
@@ -129,8 +129,7 @@ export function machineAt<
 }
 
 async function send(endpoint: Endpoint, path: string, event: unknown, options?: PathCallOptions): Promise<MachineView> {
-  const problem = eventProblem(event);
-  if (problem !== null) throw new MachineError("MACHINE_EVENT_INVALID", path, problem);
+  assertEvent(path, event);
   try {
     return await endpoint.call(path, machineContract.send, event, options);
   } catch (error) {
@@ -140,9 +139,23 @@ async function send(endpoint: Endpoint, path: string, event: unknown, options?: 
 
 async function ask(endpoint: Endpoint, path: string, event: unknown, options: WaitOptions): Promise<unknown> {
   known("options", record("options", options), ["timeoutMs", "signal"]);
-  return await askFrom(runtimeOf(endpoint).core, { ...options, receiver: path, event }, (question, signal) =>
-    send(endpoint, path, question, { ...options, signal, meta: QUESTION_HEADERS }),
-  );
+  const { core, caller } = runtimeOf(endpoint);
+  const timeoutMs = options.timeoutMs ?? core.options.commandTimeoutMs;
+  const sendQuestion: SendQuestion = async (question, deadline) => {
+    assertEvent(path, question);
+    try {
+      await caller.call(path, MACHINE_SEND, question, { timeoutMs, meta: QUESTION_HEADERS }, null, deadline);
+    } catch (error) {
+      const within = { timeoutMs, signal: deadline.signal };
+      throw (await whyNotRunning(endpoint, path, error, within)) ?? translated(path, error);
+    }
+  };
+  return await askFrom(core, { receiver: path, event, timeoutMs, signal: options.signal }, sendQuestion);
+}
+
+function assertEvent(path: string, event: unknown): void {
+  const problem = eventProblem(event);
+  if (problem !== null) throw new MachineError("MACHINE_EVENT_INVALID", path, problem);
 }
 
 /** The tree says only that a node is unavailable. The node or its parent knows whether the machine has ended. */

@@ -44,7 +44,7 @@ import type { Router } from "./calls/router.js";
 import { Chunks } from "./streams/stream-reader.js";
 import { untilAnswered, withinWait } from "./calls/waits.js";
 import type { Watches } from "./watches/watches.js";
-import { askFrom } from "../../machine-nodes/asks/plain-ask.js";
+import { askFrom, type SendQuestion } from "../../machine-nodes/asks/plain-ask.js";
 import { isReply } from "../../tree/protocol/reply.js";
 
 /** What all handles of one kind on one node share. */
@@ -102,8 +102,7 @@ export class KindHandle implements ActorsOf {
   async ask(id: string, event: unknown, options: ActorSendOptions = {}): Promise<never> {
     checkCall(id, options, SEND);
     const ask = { ...waitOptionsOf(options), receiver: `${this.kind}/${id}`, event };
-    const send = (question: object, signal: AbortSignal): Promise<unknown> =>
-      this.send(id, question, { ...options, signal });
+    const send: SendQuestion = (question, { signal }) => this.send(id, question, { ...options, signal });
     return (await askFrom(this.#client.calls.core, ask, send)) as never;
   }
 

@@ -36,7 +36,7 @@ import type { LiveWatches } from "./live-watches.js";
 import { type Address, type LiveFilter, notFound, type Result, viewIn } from "./messages.js";
 import { countLive, listLive } from "./queries.js";
 import { RoomHandle, type RoomPort } from "./rooms/room-handle.js";
-import { askFrom } from "../../machine-nodes/asks/plain-ask.js";
+import { askFrom, type SendQuestion } from "../../machine-nodes/asks/plain-ask.js";
 
 export interface KindPort extends RoomPort {
   readonly node: Endpoint;
@@ -74,8 +74,7 @@ export class LiveKindHandle implements LiveActorsOf {
   async ask(id: string, event: unknown, options: WaitOptions = {}): Promise<never> {
     this.#address(id, options, WAIT);
     const ask = { ...options, receiver: `${this.kind}/${id}`, event };
-    const send = (question: object, signal: AbortSignal): Promise<unknown> =>
-      this.send(id, question, { ...options, signal });
+    const send: SendQuestion = (question, { signal }) => this.send(id, question, { ...options, signal });
     return (await askFrom(this.#port.client.core, ask, send)) as never;
   }
 

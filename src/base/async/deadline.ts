@@ -41,6 +41,7 @@ export class Deadline implements Disposable {
   /** Created on demand: most waits need no signal, and an AbortController is expensive. */
   #controller: AbortController | null = null;
   #reject: (reason: unknown) => void = () => {};
+  #onEnd: (() => void) | null = null;
   #isOver = false;
   #reason: unknown;
 
@@ -68,6 +69,12 @@ export class Deadline implements Disposable {
     return this.#controller.signal;
   }
 
+  /** Calls back when the deadline ends, at far less cost than `signal`. It keeps one callback, until that is forgotten. */
+  onEnd(callback: () => void): () => void {
+    this.#onEnd = callback;
+    return () => void (this.#onEnd = null);
+  }
+
   /** Also ends the wait when this signal aborts. */
   follow(signal: AbortSignal): void {
     if (!this.#isOver) this.#cleanups.push(whenAborted(signal, () => this.end(signal.reason)));
@@ -90,6 +97,7 @@ export class Deadline implements Disposable {
     this.#reason = reason;
     this.close();
     this.#reject(reason);
+    this.#onEnd?.();
     this.#controller?.abort(reason);
   }
 

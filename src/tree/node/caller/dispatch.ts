@@ -6,6 +6,7 @@ import { CANCELLED, CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call
 import { hopsOf } from "../../calls/call-chains.js";
 import { type CallSink, type Outcome, refused, uncompleted, withoutCertainty } from "../../calls/call.js";
 import { crashesIn } from "../../calls/crashes.js";
+import { Deadline } from "../../../base/async/deadline.js";
 import { CommandError, type CommandErrorCode } from "../../../base/errors.js";
 import { callListener } from "../../../base/mishaps.js";
 import { decodePayload } from "../../protocol/payloads/payload.js";
@@ -38,6 +39,9 @@ export interface DispatchTaker {
   /** Gets the answer that has crossed the call's cancellation, if it still arrives. */
   answeredLate?(outcome: Outcome): void;
 }
+
+/** What cancels a call: the signal of its user, or the deadline of a wait that the call is part of. */
+export type Cancellation = AbortSignal | Deadline;
 
 /** Answers after which the same command may be sent again. */
 const RETRYABLE: ReadonlySet<CommandErrorCode | ""> = new Set<CommandErrorCode>([
@@ -130,9 +134,9 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   }
 
   /** Aborting the signal settles it as cancelled at once. */
-  start(signal?: AbortSignal): void {
+  start(signal?: Cancellation): void {
     if (this.#isDone) return;
-    if (signal?.aborted === true) return this.abort();
+    if (signal instanceof Deadline ? signal.isOver : signal?.aborted === true) return this.abort();
     const { core } = this.#port;
     if (isLoop(core, this.content)) return this.#finish(looping(core.options.hopsMax));
     if (signal !== undefined) this.#listen(signal);
@@ -144,7 +148,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   }
 
   /** As `start`, for a single call to a path, which takes a direct route if there is one. */
-  startRoutable(signal?: AbortSignal): void {
+  startRoutable(signal?: Cancellation): void {
     this.#mayGoDirect = true;
     this.start(signal);
   }
@@ -213,8 +217,9 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     this.#loss = null;
   }
 
-  #listen(signal: AbortSignal): void {
-    this.#forgetSignal = onAbort(signal, () => this.abort());
+  #listen(signal: Cancellation): void {
+    const abort = (): void => this.abort();
+    this.#forgetSignal = signal instanceof Deadline ? signal.onEnd(abort) : onAbort(signal, abort);
   }
 
   #submit(): void {
