@@ -18,6 +18,7 @@ const PACKAGES = {
   xstate: "node_modules",
   moleculer: "benchmarks/peers/node_modules",
   bullmq: "benchmarks/peers/node_modules",
+  effect: "benchmarks/peers/node_modules",
 } as const;
 
 export interface Environment {
