@@ -10,6 +10,10 @@ function ofMachineNodes(label: string, reading: string): Figure {
   return [label, `machine nodes, 500 children, ${reading}`];
 }
 
+function ofCounters(label: string, reading: string): Figure {
+  return compared(label, "machine child", reading, { Effect: "Effect entity", tuned: "tuned Effect entity" });
+}
+
 const DETECTORS = { "fixed timeout": "fixed 1 s / 5 s", Moleculer: "Moleculer 10 s / 30 s", Pekko: "Pekko φ 8" };
 const QUIET = "loss 0 %, 1-5 ms, no stalls";
 const PAUSED = "loss 0 %, 1-5 ms, stalls 5 s";
@@ -55,6 +59,10 @@ export const TREES: Topic = {
         ofMachineNodes("Its heap", "heap"),
         ofMachineNodes("Its heap after 120 events", "heap after 120 events"),
         ofMachineNodes("An event from its parent's machine", "sendToNode to each"),
+        ofCounters("Start and first answer, among 5,000 machines", "start"),
+        ofCounters("Heap of each", "heap"),
+        ofCounters("A one-way event to one of them", "one-way event"),
+        ofCounters("An ask to one of them", "ask"),
         ["Start of a listed child, among 10,000", "one list, 10,000 children, start"],
         ["Longest block of the event loop while they start", "one list, 10,000 children, longest block"],
         ["Heap for each leaf of an idle tree of 100,000", "100,000 leaves, heap per leaf"],
