@@ -56,7 +56,7 @@ export function startSeparate(
 ): Promise<StartedChild> {
   const { transport, signal } = context;
   const order = orderOf(context, given);
-  const endLoan = lendTransport(child, transport);
+  const endLoan = lendTransport(child, transport, context.clock);
   return new Promise((resolve, reject) => {
     let ended: ChildExit | null = null;
     let crash = { detail: "", reasonCode: "" };

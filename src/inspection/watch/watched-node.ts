@@ -115,7 +115,13 @@ export class WatchedNode {
 
   /** The node said its epoch: that incarnation lives, whatever its parent concluded from silence. */
   epochHeard(epoch: Epoch, nowMs: number): void {
-    if (compareEpochs(epoch, this.#liveEpoch) < 0) return;
+    const order = compareEpochs(epoch, this.#liveEpoch);
+    if (order < 0) return;
+    // A successor on a wire says its epoch seconds before its first sign of life.
+    if (this.#isOver && !this.#isSilent && order > 0 && compareEpochs(epoch, this.#endedEpoch) > 0) {
+      this.#isOver = false;
+      this.#lastHeardMs = nowMs;
+    }
     this.#liveEpoch = epoch;
     this.#liveEpochMs = nowMs;
     const doubt = this.#doubt;

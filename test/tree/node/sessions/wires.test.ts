@@ -1,0 +1,270 @@
+/** A supervised child in its parent's thread: what it costs, and that nobody else loses by that. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { describe, expect, test } from "vitest";
+import { assign, createMachine } from "xstate";
+import { createNode, machineAt, memoryTransport, watchNode } from "../../../../src/index.js";
+import { SimulatedWorld } from "../../../../src/testing/index.js";
+import { SimulatedClock } from "../../../../src/testing/world/simulated-clock.js";
+import { lendTransport, PortTransport } from "../../../../src/tree/transport/port-transport.js";
+
+const idle = createMachine({});
+const supervision = { template: { machine: idle } };
+const door = createMachine({
+  context: { open: [] },
+  on: { set: { actions: assign({ open: ({ event }) => event.open }) } },
+});
+
+function ids(count) {
+  return Array.from({ length: count }, (_, at) => `seat-${at}`);
+}
+
+function endsOf(watch) {
+  const ends = [];
+  void (async () => {
+    for await (const { path, reason } of watch) ends.push(`${path}: ${reason}`);
+  })();
+  return ends;
+}
+
+function nodeIn(world, path, options = {}) {
+  return world.process(path, (here) => createNode({ path, ...here, logger: "silent", ...options }));
+}
+
+async function hall(options = {}) {
+  const simulated = new SimulatedClock();
+  const counted = { timers: 0 };
+  const clock = {
+    now: () => simulated.now(),
+    wallNow: () => simulated.wallNow(),
+    setTimeout: (callback, delayMs) => {
+      counted.timers++;
+      return simulated.setTimeout(callback, delayMs);
+    },
+    clearTimeout: (timer) => simulated.clearTimeout(timer),
+    defer: (callback) => simulated.defer(callback),
+  };
+  const transport = memoryTransport({ clock });
+  const root = createNode({ path: "hall", transport, clock, logger: "silent", supervision, ...options });
+  void root.start();
+  await simulated.advance(1_000);
+  return { root, transport, clock, counted, run: (ms) => simulated.advance(ms) };
+}
+
+describe("an idle machine child", () => {
+  test("starts, idles and stops without a timer of its own", async () => {
+    const { root, counted, run } = await hall();
+    counted.timers = 0;
+    for (const id of ids(200)) void root.startChild({ id });
+    await run(600_000);
+    expect(root.countChildren().active).toBe(200);
+    for (const id of ids(200)) void root.terminateChild(id);
+    await run(20_000);
+    expect(root.countChildren().specs).toBe(0);
+    expect(counted.timers).toBeLessThan(50);
+  });
+
+  test("still reports a new state", async () => {
+    const machine = createMachine({ initial: "free", states: { free: { on: { sit: "taken" } }, taken: {} } });
+    const { root, run } = await hall({ supervision: { template: { machine } } });
+    void root.startChild({ id: "seat" });
+    await run(600_000);
+    void machineAt(root, "hall.seat").send({ type: "sit" });
+    await run(1_000);
+    const rows = root.tree("hall");
+    await run(1_000);
+    expect(JSON.stringify((await rows).at(-1))).toContain("taken");
+  });
+
+  test("sends heartbeats again once a process has joined below it", async () => {
+    const world = new SimulatedWorld({ seed: 1 });
+    nodeIn(world, "app", { children: [{ id: "line", machine: idle }] });
+    await world.run(30_000);
+    const device = nodeIn(world, "app.line.device");
+    await world.run(2_000);
+    const states = [];
+    device.on("state.changed", ({ state }) => states.push(state));
+    await world.run(300_000);
+    expect([device.state, states]).toEqual(["SYNCHRONIZED", []]);
+  });
+});
+
+describe("a template", () => {
+  test("is read once for all its children, which keep their own id and args", async () => {
+    let reads = 0;
+    const template = {
+      start: ({ path, transport, clock }) => createNode({ path, transport, clock }),
+      get restart() {
+        reads++;
+        return "transient";
+      },
+    };
+    const { root, run } = await hall({ supervision: { template } });
+    reads = 0;
+    for (const id of ids(3)) void root.startChild({ id, args: { id } });
+    await run(1_000);
+    expect(root.countChildren().active).toBe(3);
+    expect(root.getChildSpec("seat-1")).toMatchObject({ id: "seat-1", args: { id: "seat-1" }, restart: "transient" });
+    expect(reads).toBe(0);
+  });
+
+  test("gives each machine its own input", async () => {
+    const machine = createMachine({ context: ({ input }) => ({ input }) });
+    const { root, run } = await hall({ supervision: { template: { machine } } });
+    for (const id of ids(2)) void root.startChild({ id, args: id });
+    await run(1_000);
+    const views = Promise.all(ids(2).map((id) => machineAt(root, `hall.${id}`).send({ type: "look" })));
+    await run(1_000);
+    expect((await views).map(({ context }) => context.input)).toEqual(ids(2));
+  });
+
+  test("lets a child be stopped whose start waits for a hook of its telemetry", async () => {
+    const attach = (node) => node.path !== "hall" && node.onStart("never", () => new Promise(() => {}));
+    const { root, run } = await hall({ telemetry: { attach } });
+    const started = root.startChild({ id: "seat" }).catch(() => "called off");
+    await run(100);
+    void root.terminateChild("seat");
+    await run(2_000);
+    expect([await started, root.countChildren().specs]).toEqual(["called off", 0]);
+  });
+});
+
+describe("children that come and go", () => {
+  async function gateway() {
+    const world = new SimulatedWorld({ seed: 1 });
+    const app = nodeIn(world, "app");
+    const machineOptions = { children: ({ context }) => context.open.map((id) => ({ id })) };
+    const node = nodeIn(world, "app.gateway", { machine: door, machineOptions, supervision });
+    await world.run(20_000);
+    return { world, app, node, list: (open) => void machineAt(node, "app.gateway").send({ type: "set", open }) };
+  }
+
+  test("cause few reports, and the last one is right", async () => {
+    const { world, app, list } = await gateway();
+    const counts = new Set();
+    let changes = 0;
+    for (let at = 0; at < 300; at++) {
+      list(ids(at + 1).slice(Math.floor(at / 2)));
+      await world.run(200);
+      changes += Number(!counts.has(app.status.nodes));
+      counts.add(app.status.nodes);
+    }
+    await world.run(2_500);
+    expect(changes).toBeLessThan(45);
+    expect(app.status.nodes).toBe(2 + 151);
+  });
+
+  test("never let the parent take their supervisor for a leaf for long", async () => {
+    const { world, app, list } = await gateway();
+    for (let round = 0; round < 60; round++) {
+      list([`line-${round}`]);
+      await world.run(200);
+      expect(app.status.nodes).toBe(3);
+      list([]);
+      await world.run(300);
+    }
+  });
+
+  test("leave the other entries of a list unchecked", async () => {
+    let checks = 0;
+    const countKeys = { ownKeys: (entry) => (checks++, Reflect.ownKeys(entry)) };
+    class Seat {
+      args = {};
+      constructor(id) {
+        this.id = id;
+      }
+    }
+    const seats = ids(101).map((id) => new Proxy(new Seat(id), countKeys));
+    const machineOptions = { children: ({ context }) => context.open.map((at) => seats[at]) };
+    const { root, run } = await hall({ machine: door, machineOptions });
+    const list = (from) => machineAt(root, "hall").send({ type: "set", open: ids(100).map((_, at) => from + at) });
+    void list(0);
+    await run(1_000);
+    checks = 0;
+    void list(1);
+    await run(1_000);
+    expect(root.whichChildren().map(({ id }) => id)).toEqual(ids(101).slice(1));
+    expect(checks).toBeLessThan(5);
+  });
+
+  test("do not give the asynchronous context of their stop to a sibling's handler", async () => {
+    const storage = new AsyncLocalStorage();
+    const nodes = {};
+    const commands = { look: () => storage.getStore() ?? "none" };
+    const start = ({ id, path, transport }) => (nodes[id] = createNode({ path, transport, commands }));
+    const children = ["leaving", "staying"].map((id) => ({ id, start, restart: "transient" }));
+    await using root = createNode({ path: "hall", transport: memoryTransport(), logger: "silent", children });
+    await root.start();
+    await root.until("SYNCHRONIZED");
+    const seen = root.command("staying", "look");
+    await storage.run("the stop's", () => nodes.leaving.stop());
+    expect(await seen).toBe("none");
+  });
+});
+
+describe("a watcher elsewhere", () => {
+  test("believes the end of a child that it has never heard", async () => {
+    const world = new SimulatedWorld({ seed: 1 });
+    const shop = nodeIn(world, "shop", { supervision });
+    const monitor = nodeIn(world, "shop.monitor");
+    await world.run(10_000);
+    void shop.startChild({ id: "call" });
+    await world.run(300);
+    const ends = endsOf(monitor.watch("shop.call"));
+    await world.run(300);
+    void shop.terminateChild("call");
+    await world.run(300);
+    expect(ends).toEqual(["shop.call: supervisor"]);
+  });
+
+  test("reports a successor that is killed before its first sign of life", async () => {
+    const world = new SimulatedWorld({ seed: 1 });
+    const monitor = nodeIn(world, "app");
+    const shop = nodeIn(world, "app.shop", { children: [{ id: "till", machine: idle }] });
+    await world.run(10_000);
+    const ends = endsOf(monitor.watch("app.shop.till", { subtree: true }));
+    await world.run(10_000);
+    void shop.terminateChild("till").then(() => shop.restartChild("till"));
+    await world.run(100);
+    world.kill("app.shop");
+    await world.run(60_000);
+    expect(ends).toEqual(["app.shop.till: supervisor", "app.shop.till: silent"]);
+  });
+
+  test.each([
+    ["hall.seat-0", false, ["hall.seat-0: supervisor"]],
+    ["hall", true, ["hall.seat-0: supervisor"]],
+  ])("that has borrowed a transport in memory mourns no idle node: %s", async (path, subtree, expected) => {
+    const { root, transport, clock, run } = await hall();
+    for (const id of ids(600)) void root.startChild({ id });
+    await run(1_000);
+    const listeners = [new Set(), new Set()];
+    const portAt = (own) => ({
+      post: (message) => clock.defer(() => listeners[1 - own].forEach((listener) => listener(message))),
+      listen: (listener) => (listeners[own].add(listener), () => void listeners[own].delete(listener)),
+    });
+    const endLoan = lendTransport(portAt(0), transport, clock);
+    const ends = endsOf(watchNode({ transport: new PortTransport(portAt(1), transport), clock, path, subtree }));
+    await run(100_000);
+    expect(ends).toEqual([]);
+    void root.terminateChild("seat-0");
+    await run(1_000);
+    expect(ends).toEqual(expected);
+    endLoan();
+  });
+});
+
+test("of two roots whose children are all on wires, the older one ends once they can hear each other", async () => {
+  const world = new SimulatedWorld({ seed: 1 });
+  const options = { path: "shop", logger: "silent", children: [{ id: "till", machine: idle }] };
+  const older = world.process("older", (here) => createNode({ ...options, ...here }));
+  older.on("node.fenced", () => {});
+  await world.run(10_000);
+  world.network.cut(["older"], ["newer"]);
+  const newer = world.process("newer", (here) => createNode({ ...options, ...here }));
+  await world.run(10_000);
+  let ended = null;
+  void older.ended.then((reason) => (ended = reason));
+  world.network.heal();
+  await world.run(6_000);
+  expect([ended, newer.state]).toEqual(["fenced", "SYNCHRONIZED"]);
+});
