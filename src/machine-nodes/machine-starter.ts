@@ -40,8 +40,6 @@ export class MachineStarter implements PromptStarter {
     expectWatchers(link, host.history);
     setProxy(runtime.core, proxyBelow(parent));
     booted([node.boot]);
-    // The node announces itself at once, and its supervisor is in the middle of a step.
-    await Promise.resolve();
     await startNode(node, this.isPrompt ? null : signal);
     return new StartedMachine(parent, link, host);
   }

@@ -230,6 +230,23 @@ describe("a watcher elsewhere", () => {
     expect(ends).toEqual(["app.shop.till: supervisor", "app.shop.till: silent"]);
   });
 
+  test("reports each end of an id that is started again every second", async () => {
+    const world = new SimulatedWorld({ seed: 1 });
+    const monitor = nodeIn(world, "app");
+    const shop = nodeIn(world, "app.shop", { supervision });
+    await world.run(10_000);
+    const ends = endsOf(monitor.watch("app.shop", { subtree: true }));
+    await world.run(10_000);
+    for (let round = 0; round < 5; round++) {
+      void shop.startChild({ id: "call" });
+      await world.run(800);
+      void shop.terminateChild("call");
+      await world.run(200);
+    }
+    await world.run(20_000);
+    expect(ends).toEqual(Array.from({ length: 5 }, () => "app.shop.call: supervisor"));
+  });
+
   test.each([
     ["hall.seat-0", false, ["hall.seat-0: supervisor"]],
     ["hall", true, ["hall.seat-0: supervisor"]],
@@ -267,4 +284,36 @@ test("of two roots whose children are all on wires, the older one ends once they
   world.network.heal();
   await world.run(6_000);
   expect([ended, newer.state]).toEqual(["fenced", "SYNCHRONIZED"]);
+});
+
+describe("a supervisor that was replaced, and whose parent is gone,", () => {
+  const till = { children: [{ id: "till", machine: idle }] };
+
+  async function endOfOlder(olderOptions, newerOptions) {
+    const world = new SimulatedWorld({ seed: 1 });
+    const shop = (name, options) =>
+      world.process(name, (here) => createNode({ path: "app.shop", ...here, logger: "silent", ...options }));
+    nodeIn(world, "app");
+    const older = shop("older", olderOptions);
+    older.on("node.fenced", () => {});
+    let ended = "runs";
+    void older.ended.then((reason) => (ended = reason));
+    await world.run(5_000);
+    world.host("older").disconnect();
+    await world.run(20_000);
+    const newer = shop("newer", newerOptions);
+    await world.run(10_000);
+    world.kill("app");
+    world.host("older").reconnect();
+    await world.run(10_000);
+    return { ended, newer: newer.state };
+  }
+
+  test.each([
+    ["both have", till, till],
+    ["only it has", till, {}],
+    ["only its successor has", {}, till],
+  ])("ends if %s children on wires", async (_, older, newer) => {
+    expect(await endOfOlder(older, newer)).toEqual({ ended: "fenced", newer: "DEGRADED" });
+  });
 });
