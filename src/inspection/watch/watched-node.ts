@@ -232,7 +232,10 @@ export class WatchedNode {
     return { path, epoch: formatEpoch(earlier.epoch), kind: earlier.kind, reason: earlier.reason };
   }
 
-  #over({ epoch, kind, reason }: EndNotice): NodeEnd {
+  #over({ epoch, kind, reason, session, broadcastSession }: EndNotice): NodeEnd {
+    // What was heard of this incarnation must not contradict the end of its successor.
+    for (const heard of [this.#sessions.up.get(session), this.#sessions.all.get(broadcastSession)])
+      if (heard !== undefined) heard.lastMs = -Infinity;
     this.#isOver = true;
     this.#doubt = null;
     this.#endedEpoch = epoch;
