@@ -1,4 +1,5 @@
 /** A process of the benchmark `supervision`: a machine whose children run a small machine, and get events from it. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, machineAt, memoryTransport, type Node, sendToNode } from "fractal-tree";
 import { assign, createMachine, enqueueActions, setup } from "xstate";
 import type { Reading } from "../harness/bench.js";
@@ -9,6 +10,8 @@ import { cpuInBatches, cpuOfEach, heapOfEach } from "./readings.js";
 /** Long enough that a busy machine fails nothing. */
 const LIMIT_MS = 3_600_000;
 const WARM_UP_CHILDREN = 100;
+/** Until the nodes of the warm-up can be collected. */
+const CALMING_MS = 2_000;
 /** In each batch. The heap is read after 120 events for each child, which fill its history. */
 const ROUNDS = 20;
 
@@ -90,5 +93,8 @@ async function measure(children: number): Promise<readonly Reading[]> {
 }
 
 const input = programInput() as { readonly children: number };
-if (input.children > WARM_UP_CHILDREN) await measure(WARM_UP_CHILDREN);
+if (input.children > WARM_UP_CHILDREN) {
+  await measure(WARM_UP_CHILDREN);
+  await sleep(CALMING_MS);
+}
 reportToParent(await measure(input.children));
