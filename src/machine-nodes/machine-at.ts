@@ -81,6 +81,8 @@ export interface MachineHandle<Machine extends AnyStateMachine = AnyStateMachine
 const POLL_MS = 5_000;
 /** How long a failed `send` may take to find out whether the machine has ended, and the end of a watch to be told, in milliseconds. */
 const PROBE_MS = 500;
+/** How long a supervised child may be unknown to its parent before it counts as removed for good, in milliseconds. */
+const REMOVED_MS = 60_000;
 
 /** Why a call fails while a node starts, restarts or is cut off. */
 const TRANSIENT: ReadonlySet<string> = new Set([
@@ -268,6 +270,9 @@ class Follower implements Disposable {
   #problem = "";
   /** Whether the machine's node keeps each change for this follower. */
   #isWatching = false;
+  #isSupervised = false;
+  /** Since when every answer has been that the child is unknown; null while it is known. */
+  #unknownSinceMs: number | null = null;
 
   constructor(endpoint: Endpoint, path: string, options: WaitOptions, awaited: string) {
     this.#endpoint = endpoint;
@@ -324,10 +329,13 @@ class Follower implements Disposable {
     const input = { ...this.#cursor, watcher: this.#id, waitMs, ...question };
     try {
       const options = { signal, timeoutMs: 2 * POLL_MS };
-      const { views, absence, ...cursor } = await this.#endpoint.call(this.#path, FOLLOW_MACHINE, input, options);
+      const answer = await this.#endpoint.call(this.#path, FOLLOW_MACHINE, input, options);
+      const { views, absence, boot, after, isSupervised = false } = answer;
+      this.#unknownSinceMs = null;
       this.#problem = absence?.why ?? "";
       this.isGone = absence?.isGone === true;
-      if (absence === undefined) this.#cursor = cursor;
+      if (absence === undefined) this.#cursor = { boot, after };
+      if (absence === undefined) this.#isSupervised = isSupervised;
       return absence === undefined || this.isGone ? views : null;
     } catch (error) {
       signal.throwIfAborted();
@@ -335,8 +343,16 @@ class Follower implements Disposable {
       const isAway = TRANSIENT.has(codeOf(error)) || (codeOf(error) === "UNKNOWN_CHILD" && this.#cursor.boot !== "");
       if (!isAway) throw translated(this.#path, error);
       this.#problem = textOf(error);
+      this.isGone = this.#isRemoved(codeOf(error));
       return null;
     }
+  }
+
+  /** A removed child may be listed again, also by the successor of its parent. It is not waited for without end. */
+  #isRemoved(code: string): boolean {
+    const nowMs = this.#endpoint.clock.now();
+    this.#unknownSinceMs = code === "UNKNOWN_CHILD" && this.#isSupervised ? (this.#unknownSinceMs ?? nowMs) : null;
+    return nowMs - (this.#unknownSinceMs ?? nowMs) >= REMOVED_MS;
   }
 }
 

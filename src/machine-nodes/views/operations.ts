@@ -29,6 +29,8 @@ export interface FollowAnswer extends StepCursor {
   readonly views: readonly MachineView[];
   /** Set if the node is not there and its parent answers. With `isGone`, `views` has the last view if that is known. */
   readonly absence?: { readonly why: string; readonly isGone: boolean };
+  /** Set if its parent has started the node. A parent that no longer knows such a child has removed it. */
+  readonly isSupervised?: boolean;
 }
 
 export interface DetailQuestion extends StepCursor {

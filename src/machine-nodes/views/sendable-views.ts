@@ -7,7 +7,7 @@ import { encodePlainView } from "../../statechart/view-encoding.js";
 import type { MachineView } from "../../statechart/view.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { ResolvedMachine } from "../../node-api/machine-options.js";
-import type { StepCursor } from "./operations.js";
+import type { FollowAnswer } from "./operations.js";
 
 /** Why a view cannot be sent. It is no `Error`, whose stack may keep the context alive. */
 export interface Unsendable {
@@ -39,7 +39,10 @@ export function encodeView(core: NodeCore, { publicContext }: ResolvedMachine, v
 }
 
 /** Returns a `FollowAnswer` with these views. */
-export function encodeFollowAnswer({ boot, after }: StepCursor, views: readonly Uint8Array[]): EncodedResult {
+export function encodeFollowAnswer(
+  { boot, after, isSupervised }: Omit<FollowAnswer, "views">,
+  views: readonly Uint8Array[],
+): EncodedResult {
   const opened = writer.openMap();
   writer.text("boot");
   writer.text(boot);
@@ -48,6 +51,8 @@ export function encodeFollowAnswer({ boot, after }: StepCursor, views: readonly 
   writer.text("views");
   writer.list(views.length);
   for (const view of views) writer.raw(view);
-  writer.closeMap(opened, 3);
+  writer.text("isSupervised");
+  writer.bool(isSupervised === true);
+  writer.closeMap(opened, 4);
   return new EncodedResult(writer.take());
 }

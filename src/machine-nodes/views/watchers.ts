@@ -116,7 +116,8 @@ export class Watchers {
         first === null ? { after: Math.max(after, seen), views: [] } : this.#answer(first, isWatch);
       const asksAgain = answer.status === undefined ? watcher !== "" : isWatch && answer.status === "active";
       if (asksAgain && !signal.aborted) this.#expectQuestion(watcher);
-      return encodeFollowAnswer({ boot: this.#core.boot, after: answer.after }, answer.views);
+      const isSupervised = this.#core.owner?.uplink?.isOwned === true;
+      return encodeFollowAnswer({ boot: this.#core.boot, after: answer.after, isSupervised }, answer.views);
     } catch (error) {
       this.#backlog?.forget(watcher);
       throw error;

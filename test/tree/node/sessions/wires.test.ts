@@ -201,6 +201,45 @@ describe("children that come and go", () => {
   });
 });
 
+describe("who follows the machine of a child that is removed", () => {
+  async function followed() {
+    const world = new SimulatedWorld({ seed: 1 });
+    const warnings = [];
+    const logger = { debug() {}, info() {}, warn: (_, text) => warnings.push(text), error() {} };
+    const app = nodeIn(world, "app", { logger });
+    const machine = createMachine({ initial: "open", states: { open: {}, paid: {} } });
+    const shop = nodeIn(world, "app.shop", { supervision: { template: { machine } } });
+    await world.run(5_000);
+    void shop.startChild({ id: "call" });
+    await world.run(1_000);
+    const seen = { statuses: [], until: "waits" };
+    const handle = machineAt(app, "app.shop.call");
+    void (async () => {
+      for await (const { status } of handle.watch()) seen.statuses.push(status);
+      seen.statuses.push("the loop has ended");
+    })();
+    handle.until("paid").catch((error) => (seen.until = error.code));
+    await world.run(1_000);
+    void shop.terminateChild("call");
+    await world.run(50_000);
+    return { world, shop, seen, warnings };
+  }
+
+  test("stops asking after a minute, and logs no warning", async () => {
+    const { world, seen, warnings } = await followed();
+    await world.run(15_000);
+    expect(seen).toEqual({ statuses: ["active", "stopped", "the loop has ended"], until: "MACHINE_NOT_RUNNING" });
+    expect(warnings).toEqual([]);
+  });
+
+  test("goes on if the child is back before that", async () => {
+    const { world, shop, seen } = await followed();
+    void shop.startChild({ id: "call" });
+    await world.run(120_000);
+    expect(seen).toEqual({ statuses: ["active", "stopped", "active"], until: "waits" });
+  });
+});
+
 describe("a watcher elsewhere", () => {
   test("believes the end of a child that it has never heard", async () => {
     const world = new SimulatedWorld({ seed: 1 });
@@ -228,6 +267,18 @@ describe("a watcher elsewhere", () => {
     world.kill("app.shop");
     await world.run(60_000);
     expect(ends).toEqual(["app.shop.till: supervisor", "app.shop.till: silent"]);
+  });
+
+  test("reports no child that had ended before the watch began", async () => {
+    const world = new SimulatedWorld({ seed: 1 });
+    const monitor = nodeIn(world, "app");
+    const shop = nodeIn(world, "app.shop", { supervision });
+    await world.run(10_000);
+    void shop.startChild({ id: "call" }).then(() => shop.terminateChild("call"));
+    await world.run(3_000);
+    const ends = endsOf(monitor.watch("app.shop", { subtree: true }));
+    await world.run(100_000);
+    expect(ends).toEqual([]);
   });
 
   test("reports each end of an id that is started again every second", async () => {
