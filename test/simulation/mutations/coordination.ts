@@ -58,7 +58,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     name: "no-retransmission",
     bug: "what was lost is not sent again",
     withinSeeds: 20,
-    edits: [{ file: "src/tree/session/channel.ts", find: "this.#sender?.written(lastSeq, nowMs);", replace: "" }],
+    edits: [{ file: "src/tree/session/channel.ts", find: "this.#sender?.written(nowMs);", replace: "" }],
   },
   {
     name: "begun-called-not-started",

@@ -80,7 +80,7 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
   known(
     "forgets-lost-answers",
     "an answer that was lost with its session is forgotten, so the tree runs the call again",
-    edit("tree/node/core/core.ts", "this.needLostAnswers().keep(peer, channel);", ";"),
+    edit("tree/node/core/core.ts", "this.needLostAnswers().keep(peer, { unacknowledged });", ";"),
   ),
   known(
     "stream-ends-early",

@@ -77,7 +77,7 @@ export class LimitCheck {
     );
   }
 
-  #warnIfCut({ spec }: ResolvedOwnership, option: keyof TimeLimits, limits: readonly TimeLimit[]): void {
+  #warnIfCut({ spec, plan }: ResolvedOwnership, option: keyof TimeLimits, limits: readonly TimeLimit[]): void {
     const givenMs = spec[option];
     if (typeof givenMs !== "number") return;
     const shorter = limits.filter(({ ms }) => ms < givenMs);
@@ -88,8 +88,8 @@ export class LimitCheck {
     const limitMs = Math.min(...shorter.map(({ ms }) => ms));
     const toRaise = shorter.map(({ name, ms }) => `${name} (${ms} ms)`).join(" and ");
     log.warn(
-      { event: "child.limitCut", path, id: spec.id, option, limitMs },
-      `${option} of ${path}.${spec.id} is ${givenMs} ms, but the child gets at most ${limitMs} ms; raise ${toRaise}`,
+      { event: "child.limitCut", path, id: plan.id, option, limitMs },
+      `${option} of ${path}.${plan.id} is ${givenMs} ms, but the child gets at most ${limitMs} ms; raise ${toRaise}`,
     );
   }
 }
