@@ -284,8 +284,8 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/node/ending/departure.ts",
-        find: "    this.#armDeadline(reason);\n    await",
-        replace: "    await",
+        find: "if (leftMs <= 0) this.#end.finish(reason);",
+        replace: "if (leftMs <= 0) return;",
       },
       {
         file: "src/tree/node/ending/farewell.ts",
