@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { type AnyEventObject, assign, createMachine, sendParent } from "xstate";
 import { createNode, machineAt, type MachineOptions, nodeChildren, nodeOf } from "../../src/index.js";
+import { runtimeOf } from "../../src/node-api/runtime-of.js";
 import { listener, puppet, stage } from "./stage.js";
 
 const named = (...ids: string[]) => ids.map((id) => ({ id, args: id }));
@@ -163,6 +164,18 @@ describe.each(["hq", "top", "near"] as const)("a call from %s", (from) => {
       expect(await outcome(ended)).toBe(expected);
     },
   );
+
+  it("does not pass from a finished child to its successor while a deploy holds it", async () => {
+    const { world, hq, nodes, list, outcome } = await lister();
+    runtimeOf(hq).children.needVacancies().isSuccessor = true;
+    await list(round("1"), 100);
+    void machineAt(hq, "top.hq.a").send({ type: "end" });
+    await world.run(100);
+    const ended = nodes[from].call("top.hq.a", "name").catch((error: { code: string }) => error.code);
+    await world.run(100);
+    await list(round("2"));
+    expect(await outcome(ended)).toBe("UNKNOWN_CHILD");
+  });
 
   it("is repeated at the successor of the child that had it in hand, if it is idempotent", async () => {
     const { world, nodes, list, outcome } = await lister();

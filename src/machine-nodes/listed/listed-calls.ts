@@ -42,7 +42,7 @@ export class ListedCalls implements ChildListing {
   readonly #listed: ListedChildren;
   readonly #port: ProjectionsPort;
   #awaitingList: ChildLink | null = null;
-  /** The node's own calls that are submitted again after `OVERLOADED`, and the posts that are in no outbox. */
+  /** The calls that are submitted again, after `OVERLOADED` or a deploy's gap, and the posts that are in no outbox. */
   readonly #reserved = new WeakMap<object, Addressee>();
 
   constructor(port: ProjectionsPort, listed: ListedChildren, flush: () => void) {
@@ -126,9 +126,9 @@ export class ListedCalls implements ChildListing {
     return child.phase === "gone" ? "gone" : child.phase === "next" ? "coming" : "present";
   }
 
-  tie(post: object, id: string): void {
+  tie(message: object, id: string): void {
     const child = this.#listed.records.declared.get(id);
-    if (child !== undefined) this.#reserved.set(post, child);
+    if (child !== undefined) this.#reserved.set(message, child);
   }
 
   /** Call it after the list has been followed. */
@@ -159,9 +159,9 @@ export class ListedCalls implements ChildListing {
   /** LCA1 */
   reserve(call: OutgoingCall, id: string): Addressee | undefined {
     const { idempotent, waitsForRoom } = call.content;
-    if (idempotent || waitsForRoom !== true) return this.addresseeOf(id);
+    if (idempotent) return this.addresseeOf(id);
     const child = this.#reserved.get(call) ?? this.addresseeOf(id);
-    if (child !== undefined) this.#reserved.set(call, child);
+    if (child !== undefined && waitsForRoom === true) this.#reserved.set(call, child);
     return child;
   }
 
