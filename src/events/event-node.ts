@@ -31,6 +31,7 @@ export interface PostKeeper {
   send(post: Post): void;
   putBack(posts: readonly Post[]): void;
   takeOver(posts: readonly Post[], hindrance: Hindrance | null): void;
+  inherit(pool: ChildLink, post: Post, release: () => void): void;
   transmit(end: LineEnd, post: Post, minSyncVersion: number): Hindrance | undefined;
   opened(end: LineEnd): void;
   delaysStop(sender?: string): boolean;

@@ -7,6 +7,7 @@
  * NEV3. A stop waits for the posts that the node has accepted, and for the acknowledgement of those that it has sent.
  * NEV4. At its end, the node gives each post that still waits to a process that goes on: back towards its sender, or else to
  *       the parent. The posts between two machines that end with the node are a part of its memory, and are dropped.
+ * NEV5. A post still holds back the news of its sender's end when a pool leaves it to a parent that goes on (CHN2).
  */
 import { keep, lastPostsMax, type Size } from "../../machines/events/line.js";
 import type { PeriodEnd } from "../../machines/node/hindrance.js";
@@ -14,7 +15,7 @@ import { hasRoomForRefusal, whyFull } from "../../machines/events/waiting.js";
 import { runDetached } from "../base/async-context.js";
 import { ALIAS, MACHINE_SEND, MISSED } from "../tree/protocol/machine-events.js";
 import type { EventMessage, LineMessage, WaitingMessage } from "../tree/protocol/messages.js";
-import { isWithin, pathBelow, splitTarget } from "../tree/protocol/path.js";
+import { isWithin, lastToken, pathBelow, splitTarget } from "../tree/protocol/path.js";
 import { hasReplies, type Hindrance, Post, POST_EVENTS_MAX } from "../tree/protocol/post.js";
 import { isRefusal } from "../tree/protocol/reply.js";
 import type { ChildLink } from "../tree/node/children/child-link.js";
@@ -22,7 +23,7 @@ import type { LineEnd } from "../tree/node/core/line-end.js";
 import { addServiceToCore } from "../tree/node/core/services.js";
 import { waitUntil } from "../tree/node/ending/shutdown.js";
 import { isConfinedChild } from "../confinement/confinement.js";
-import { lossLog, type PostKeeper } from "./event-node.js";
+import { lossLog, type PoolNode, postKeeper, type PostKeeper } from "./event-node.js";
 import { AliasedEvents, replicaOf } from "./aliased-events.js";
 import { EventLine, type EventLinePort } from "./event-line.js";
 import { noteCameBack } from "./exited-receivers.js";
@@ -53,6 +54,8 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
   readonly #lines = new Map<string, EventLine[]>();
   readonly #lanes = new Map<string, Lane>();
   readonly #arrivals = new Map<Post, KeptArrival>();
+  /** The `release` of each post that a pool has left to this node (NEV5). */
+  readonly #inherited = new Map<Post, () => void>();
   /** By the peer's path. */
   readonly #awaitingSession = new Map<string, Wakers>();
   #aliased: AliasedEvents | null = null;
@@ -170,6 +173,8 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     if (message.isReturned) {
       // Its own events would reach other members under any name.
       if (isConfined && post.isForPool) return dropPosts(node, [post], { why: `${line.peer} has stopped` });
+      // It may be a predecessor's. With more restarts than this machine's, the parent would take that one for crashed.
+      if (post.from === core.path) post.restarts = Math.min(post.restarts, core.machine?.restarts ?? 0);
       return line.hearReturned(post);
     }
     if (message.waitMs === 0) return dropPosts(node, [post], { why: "it has waited too long on its way" });
@@ -260,6 +265,16 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     }
   }
 
+  /** Takes a member's post for this node's machine from a pool that ends (NEV5). */
+  inherit(pool: ChildLink, post: Post, release: () => void): void {
+    const { node } = this;
+    if (!admit(node, pool, post, { release: undefined })) return release();
+    post.acceptedBy = node.takesWork ? node : null;
+    this.#inherited.set(post, release);
+    this.send(post);
+    if (this.laneOf(post)?.posts.at(-1) !== post) this.finished(post);
+  }
+
   #open(post: Post): Lane {
     const lane = new Lane(this, keyOf(post));
     this.#lanes.set(lane.key, lane);
@@ -273,6 +288,8 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
   }
 
   finished(post: Post): void {
+    this.#inherited.get(post)?.();
+    this.#inherited.delete(post);
     const arrival = this.#arrivals.get(post);
     if (arrival === undefined) return;
     this.#arrivals.delete(post);
@@ -335,6 +352,7 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     // Their pauses stay, so that the peers send nothing before they have all of these posts.
     for (const { release } of this.#arrivals.values()) release?.();
     this.#arrivals.clear();
+    this.#inherited.clear();
   }
 
   /** Returns whether a neighbour has got the post (NEV4). */
@@ -345,6 +363,7 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     const isOfAlias = meta?.[ALIAS] !== undefined || meta?.[MISSED] !== undefined || work.isAlias(path, MACHINE_SEND);
     if (!core.isLeaving || isOfAlias || isNotice(post)) return false;
     if (rest.endsWithNode(from) && rest.endsWithNode(path)) return false;
+    if (this.#bequeath(post)) return true;
     const below = pathBelow(core.path, from);
     const towardsSender = below === null ? uplink : this.node.children.get(splitTarget(below).childId);
     if (towardsSender?.channel?.isFullPeer === true && this.lineOf(towardsSender).giveBack(post)) return true;
@@ -353,6 +372,18 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     if (isWithin(core.path, path)) return line.giveBack(post);
     if (mayGoOn) line.send(post, 0);
     return mayGoOn;
+  }
+
+  /** Returns whether this node is a pool, and its parent has got the post (NEV5). */
+  #bequeath(post: Post): boolean {
+    const release = this.#arrivals.get(post)?.release;
+    if (release === undefined || !this.node.isPool) return false;
+    const { parent, core } = this.node as PoolNode;
+    const link = parent.children.get(lastToken(core.path));
+    if (link === undefined || parent.core.isLeaving || parent.takesNothingMore) return false;
+    this.#arrivals.delete(post);
+    postKeeper.need(parent).inherit(link, post, release);
+    return true;
   }
 
   /** Call it at the node's end, while its sessions are still open. */

@@ -255,6 +255,54 @@ describe("a child in another process", () => {
   });
 });
 
+describe("an event that its parent has not taken when its sender's process is gone", () => {
+  /** `hq` has a schema that lets no `said` pass until `open` is called. */
+  function gated(options: object = {}) {
+    const gate = Promise.withResolvers<boolean>();
+    const events = z.looseObject({ type: z.string() }).refine(async ({ type }) => type !== "said" || gate.promise);
+    return { ...following({ machineOptions: { events }, ...options }), open: () => gate.resolve(true) };
+  }
+
+  it.for([
+    ["no successor", false, []],
+    ["a successor", true, ["bots.a up 1/0", "bots.a down 1/0", "bots.a up 1/0", "hello"]],
+  ] as const)("comes before the end of a member with %s, although the pool restarts", async ([, isReplaced, next]) => {
+    const { world, heard, hq, add, tell, replace, open, logged } = gated({ children: [pool("bots")] });
+    add("hq.bots.a", worker());
+    await world.run(2_000);
+    await tell("hq.bots.a", { type: "say" }, 500);
+    world.kill("hq.bots.a");
+    if (isReplaced) replace("next", "hq.bots.a", worker());
+    await world.run(isReplaced ? 5_000 : 12_000);
+    void hq.terminateChild("bots").then(() => hq.restartChild("bots"));
+    await world.run(12_000);
+    open();
+    await world.run(5_000);
+    expect(heard).toEqual(["bots.a up 1/0", "hello", "said", "bots.a down 1/0", ...next]);
+    expect(logged("machine.dropped")).toEqual([]);
+  });
+
+  it("does not make the parent's successor take the sender's successor for a crashed machine", async () => {
+    const { world, hq, add, tell, replace } = gated({ shutdownTimeoutMs: 2_000 });
+    add("hq.a", worker());
+    await world.run(2_000);
+    await tell("hq.a", { type: "crash" });
+    await tell("hq.a", { type: "say" }, 500);
+    world.kill("hq.a");
+    const child = replace("next", "hq.a", worker());
+    await world.run(5_000);
+    void hq.stop();
+    await world.run(4_000);
+    const heard: string[] = [];
+    const hear = ({ event }: { event: AnyEventObject }): void => void heard.push(describeEvent(event));
+    replace("hq2", "hq", { machine: createMachine({ invoke: { src: nodeChildren }, on: { "*": { actions: hear } } }) });
+    await world.run(5_000);
+    void machineAt(child, "hq.a").send({ type: "finish" });
+    await world.run(2_000);
+    expect(heard).toEqual(["a up 1/0", "said", "hello", "bye", "a done 42"]);
+  });
+});
+
 describe("an invocation", () => {
   const later = {
     initial: "deaf",
