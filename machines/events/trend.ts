@@ -9,7 +9,7 @@
 import type { PeriodEnd } from "../node/hindrance.js";
 
 const PERIODS_PER_WAIT = 4;
-/** A batch from another process arrives in parts. Those that come within this share of a period are no growth. */
+/** A batch from another process arrives in parts. So the counts of added and taken events begin after this share of a period. */
 const ARRIVAL_SHARE = 1 / 8;
 const REPORTS_PER_PERIOD = 16;
 
@@ -30,8 +30,7 @@ export class Trend {
   }
 
   noteAdded(count: number, nowMs: number): void {
-    if (nowMs <= this.#arrivedAtMs) return;
-    this.#growth += count;
+    if (nowMs > this.#arrivedAtMs) this.#growth += count;
     this.#untoldCount += count;
   }
 
@@ -44,7 +43,7 @@ export class Trend {
 
   /** Returns the end of the period, if that has come. */
   noteTaken(count: number, nowMs: number): PeriodEnd | null {
-    this.#growth -= count;
+    if (nowMs > this.#arrivedAtMs) this.#growth -= count;
     return nowMs - this.#sinceMs < this.#periodMs ? null : { atMs: nowMs, hasShrunk: this.#growth < 0 };
   }
 

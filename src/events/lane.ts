@@ -8,7 +8,8 @@
  * LAN3. Posts that are added while a lane is being emptied wait for the next event-loop iteration, so that a machine
  *       which keeps sending itself events lets timers run.
  * LAN4. Time in which the backlog shrinks is added to each `untilMs` (`machines/events/trend.ts`). A question is an
- *       exception, because it ends with its ask.
+ *       exception, because it ends with its ask. Posts that go on to another process after an absence do not count as
+ *       taken, because their target may still be absent.
  */
 import { Trend } from "../../machines/events/trend.js";
 import type { PeriodEnd } from "../../machines/node/hindrance.js";
@@ -181,7 +182,8 @@ export class Lane<Item extends Post = Post> implements Backlog, BacklogAhead {
     if (hindrance === undefined) {
       this.grow(-count, -bytes);
       this.#port.finished(post);
-      if (post.whyDropped === "") this.#noteTaken(count);
+      const mayWaitAhead = post.hasLeftThread && this.#waiting?.wasAway === true; // LAN4
+      if (post.whyDropped === "" && !mayWaitAhead) this.#noteTaken(count);
       return undefined;
     }
     this.posts.unshift(post);
@@ -235,6 +237,7 @@ export class Lane<Item extends Post = Post> implements Backlog, BacklogAhead {
     const waiting = (this.#waiting ??= this.#newWaiting());
     if (this.hindrance?.kind !== hindrance.kind) Object.assign(waiting, { sinceMs: core.now(), tries: 0 });
     this.hindrance = hindrance;
+    waiting.wasAway = hindrance.kind !== "busy";
     if (hindrance === HELD) return;
     if (core.isOver) this.#drop(this.take(Infinity), hindrance.why);
     if (hindrance.isOfStop === true) this.#passReplies();
@@ -289,7 +292,7 @@ export class Lane<Item extends Post = Post> implements Backlog, BacklogAhead {
       else pacer.enqueue(wake);
     };
     const trend = new Trend(core.options.commandTimeoutMs, core.now());
-    const waiting: Waiting = { sinceMs: 0, tries: 0, trend, behindCount: 0, wake, retry, cancel: null };
+    const waiting: Waiting = { sinceMs: 0, tries: 0, wasAway: false, trend, behindCount: 0, wake, retry, cancel: null };
     return waiting;
   }
 
@@ -343,6 +346,8 @@ interface Waiting {
   /** Since when the lane has met this kind of hindrance, without any progress. */
   sinceMs: number;
   tries: number;
+  /** The latest hindrance was that the target, or a node on the way, was absent or silent. */
+  wasAway: boolean;
   readonly trend: Trend;
   /** The latest argument of `noteAddedBehind`. */
   behindCount: number;

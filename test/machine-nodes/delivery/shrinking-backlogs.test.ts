@@ -115,3 +115,26 @@ it.each([
   await world.run(400_000);
   expect(faults()).toEqual({ missing: 0, drops: 0 });
 });
+
+it.each(["one process", "two processes"] as const)("gives a slight overload in %s no extra time", async (layout) => {
+  const { world, send, oldestMs } = await hubAndStore(layout, 105);
+  send(350);
+  for (let left = 400; left > 0; left--) {
+    await world.run(100);
+    send(1);
+  }
+  expect(oldestMs()).toBeLessThan(31_000);
+});
+
+it("gives no extra time for rows that only move on to a relay whose store is absent", async () => {
+  const { world, send, stored } = await hubAndStore("a relay", 0);
+  void world.node("hub.relay.store").stop();
+  await world.run(1_000);
+  for (const pauseMs of [10_000, 200, 35_000]) {
+    send(1);
+    await world.run(pauseMs);
+  }
+  world.restart("hub.relay.store");
+  await world.run(5_000);
+  expect(stored).toEqual([]);
+});
