@@ -32,10 +32,10 @@ export function isPartOfStop(node: NodeParts, { isOfStop, target, sender = node.
   return ending.departure.isTree || target === core.path || (endsWith(node, sender) && endsWith(node, target));
 }
 
-/** Whether the path is the node's own, or leads through a child that the node has started. */
-function endsWith({ core, owned }: NodeParts, path: string): boolean {
+/** Whether the path is the node's own, or leads through a child that the node has started and through none that has joined. */
+function endsWith({ core, owned, rest }: NodeParts, path: string): boolean {
   const below = pathBelow(core.path, path);
-  return below !== null && (below === "" || owned.has(splitTarget(below).childId));
+  return below !== null && (below === "" || (owned.has(splitTarget(below).childId) && !rest.hasJoinedBelow(path)));
 }
 
 /** Reports posts whose way ends at this node. Neighbours of one sender and target make one report. */
