@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, test } from "vitest";
 import { assign, createMachine } from "xstate";
-import { createNode, machineAt, memoryTransport, watchNode } from "../../../../src/index.js";
+import { createNode, machineAt, memoryTransport, sendToNode, watchNode } from "../../../../src/index.js";
 import { SimulatedWorld } from "../../../../src/testing/index.js";
 import { SimulatedClock } from "../../../../src/testing/world/simulated-clock.js";
 import { lendTransport, PortTransport } from "../../../../src/tree/transport/port-transport.js";
@@ -86,6 +86,24 @@ describe("an idle machine child", () => {
     await world.run(300_000);
     expect([device.state, states]).toEqual(["SYNCHRONIZED", []]);
   });
+});
+
+test("a grandchild that starts before its supervisor has a session gets events during an outage", async () => {
+  const world = new SimulatedWorld({ seed: 1 });
+  const got = [];
+  const seat = createMachine({ on: { sit: { actions: () => got.push("sit") } } });
+  const usher = createMachine({ on: { show: { actions: sendToNode("app.hall.row.seat", { type: "sit" }) } } });
+  const host = world.network.host("hall");
+  const here = { transport: host.transport, clock: host.clock, random: host.random, logger: "silent" };
+  const start = ({ path }) => createNode({ path, ...here, children: [{ id: "seat", machine: seat }] });
+  const node = createNode({ path: "app.hall", ...here, machine: usher, children: [{ id: "row", start }] });
+  void node.start();
+  nodeIn(world, "app");
+  await world.run(5_000);
+  host.disconnect();
+  void machineAt(node, "app.hall").send({ type: "show" });
+  await world.run(1_000);
+  expect(got).toEqual(["sit"]);
 });
 
 describe("a template", () => {
