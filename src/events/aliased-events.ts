@@ -114,7 +114,19 @@ export class AliasedEvents {
 
   // The sending replica
 
-  send(post: Post): Hindrance | undefined {
+  /**
+   * Lets `sendUp` take a guess of a replica that ends, and returns whether the post is dealt with. Its target may be a plain
+   * node. It goes as a part of its stream, so that it stays behind the earlier ones which wait on the way.
+   */
+  handOver(post: Post, sendUp: () => void): boolean {
+    const id = splitTarget(splitTarget(post.path).rest).childId;
+    const passOn = (): undefined => {
+      sendUp();
+    };
+    return this.#isGuess(id) && this.send(post, passOn) === undefined;
+  }
+
+  send(post: Post, passOn = this.#passOn): Hindrance | undefined {
     const node = this.#node;
     const { path, meta, from } = post;
     const target = splitTarget(path).rest;
@@ -126,7 +138,7 @@ export class AliasedEvents {
       return dropPosts(node, [post], { why: "it has too many headers" });
     post.path = `${stream.destination}.${target}`;
     post.meta = { ...meta, [ALIAS]: `${node.core.path} ${target} ${stream.id} ${stream.count + 1}` };
-    const hindrance = this.#isForbidden(post, from) ? undefined : this.#passOn(node, post);
+    const hindrance = this.#isForbidden(post, from) ? undefined : passOn(node, post);
     if (hindrance === undefined) stream.count++;
     else Object.assign(post, { path, meta });
     return hindrance;
@@ -149,13 +161,17 @@ export class AliasedEvents {
   #open(target: string, from: string): Stream | Hindrance {
     const { core, owned } = this.#node;
     const id = splitTarget(target).childId;
-    const isGuess = !this.#elections.has(id) && !owned.isSingleton(id);
+    const isGuess = this.#isGuess(id);
     const destination = isGuess ? this.#root : owned.leads(id) ? core.path : this.#electionOf(id).leader;
     if (destination === null) return this.#awaitLeader(id);
     const key = isGuess ? `${target} ${from}` : target;
     const stream = { key, id: randomId(core.options.random, 12), destination, count: 0, returning: null };
     rememberLatest(this.#streams, key, stream, STREAMS_MAX);
     return stream;
+  }
+
+  #isGuess(id: string): boolean {
+    return !this.#elections.has(id) && !this.#node.owned.isSingleton(id);
   }
 
   #electionOf(id: string): Election {

@@ -342,8 +342,9 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     const { core, uplink, rest, work } = this.node;
     const { from, path, meta } = post;
     if (this.#arrivals.get(post)?.line.giveBack(post) === true) return true;
-    const isOfAlias = meta?.[ALIAS] !== undefined || meta?.[MISSED] !== undefined || work.isAlias(path, MACHINE_SEND);
+    const isOfAlias = meta?.[ALIAS] !== undefined || meta?.[MISSED] !== undefined;
     if (!core.isLeaving || isOfAlias || isNotice(post)) return false;
+    if (work.isAlias(path, MACHINE_SEND)) return mayGoOn && !hasReplies(post) && this.#handOverGuess(post);
     if (rest.endsWithNode(from) && rest.endsWithNode(path)) return false;
     const below = pathBelow(core.path, from);
     const towardsSender = below === null ? uplink : this.node.children.get(splitTarget(below).childId);
@@ -353,6 +354,12 @@ export class NodeEvents implements PostKeeper, EventLinePort, LanePort<Post> {
     if (isWithin(core.path, path)) return line.giveBack(post);
     if (mayGoOn) line.send(post, 0);
     return mayGoOn;
+  }
+
+  #handOverGuess(post: Post): boolean {
+    const { uplink } = this.node;
+    const line = uplink?.channel ? this.lineOf(uplink) : null;
+    return line?.takesLastPosts === true && this.aliased.handOver(post, () => line.send(post, 0));
   }
 
   /** Call it at the node's end, while its sessions are still open. */
