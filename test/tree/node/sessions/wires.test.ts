@@ -2,10 +2,21 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, test } from "vitest";
 import { assign, createMachine } from "xstate";
-import { createNode, machineAt, memoryTransport, sendToNode, watchNode } from "../../../../src/index.js";
+import {
+  type Clock,
+  createNode,
+  machineAt,
+  memoryTransport,
+  type Node,
+  sendToNode,
+  type StartContext,
+  watchNode,
+} from "../../../../src/index.js";
 import { SimulatedWorld } from "../../../../src/testing/index.js";
 import { SimulatedClock } from "../../../../src/testing/world/simulated-clock.js";
 import { lendTransport, PortTransport } from "../../../../src/tree/transport/port-transport.js";
+
+type Open = { context: { open: never[] } };
 
 const idle = createMachine({});
 const supervision = { template: { machine: idle } };
@@ -14,26 +25,26 @@ const door = createMachine({
   on: { set: { actions: assign({ open: ({ event }) => event.open }) } },
 });
 
-function ids(count) {
+function ids(count: number) {
   return Array.from({ length: count }, (_, at) => `seat-${at}`);
 }
 
-function endsOf(watch) {
-  const ends = [];
+function endsOf(watch: AsyncIterable<{ path: string; reason: string }>) {
+  const ends: string[] = [];
   void (async () => {
     for await (const { path, reason } of watch) ends.push(`${path}: ${reason}`);
   })();
   return ends;
 }
 
-function nodeIn(world, path, options = {}) {
+function nodeIn(world: SimulatedWorld, path: string, options = {}) {
   return world.process(path, (here) => createNode({ path, ...here, logger: "silent", ...options }));
 }
 
 async function hall(options = {}) {
   const simulated = new SimulatedClock();
   const counted = { timers: 0 };
-  const clock = {
+  const clock: Clock = {
     now: () => simulated.now(),
     wallNow: () => simulated.wallNow(),
     setTimeout: (callback, delayMs) => {
@@ -47,7 +58,7 @@ async function hall(options = {}) {
   const root = createNode({ path: "hall", transport, clock, logger: "silent", supervision, ...options });
   void root.start();
   await simulated.advance(1_000);
-  return { root, transport, clock, counted, run: (ms) => simulated.advance(ms) };
+  return { root, transport, clock, counted, run: (ms: number) => simulated.advance(ms) };
 }
 
 describe("an idle machine child", () => {
@@ -81,7 +92,7 @@ describe("an idle machine child", () => {
     await world.run(30_000);
     const device = nodeIn(world, "app.line.device");
     await world.run(2_000);
-    const states = [];
+    const states: string[] = [];
     device.on("state.changed", ({ state }) => states.push(state));
     await world.run(300_000);
     expect([device.state, states]).toEqual(["SYNCHRONIZED", []]);
@@ -90,12 +101,12 @@ describe("an idle machine child", () => {
 
 test("a grandchild that starts before its supervisor has a session gets events during an outage", async () => {
   const world = new SimulatedWorld({ seed: 1 });
-  const got = [];
+  const got: string[] = [];
   const seat = createMachine({ on: { sit: { actions: () => got.push("sit") } } });
   const usher = createMachine({ on: { show: { actions: sendToNode("app.hall.row.seat", { type: "sit" }) } } });
   const host = world.network.host("hall");
-  const here = { transport: host.transport, clock: host.clock, random: host.random, logger: "silent" };
-  const start = ({ path }) => createNode({ path, ...here, children: [{ id: "seat", machine: seat }] });
+  const here = { transport: host.transport, clock: host.clock, random: host.random, logger: "silent" } as const;
+  const start = ({ path }: StartContext) => createNode({ path, ...here, children: [{ id: "seat", machine: seat }] });
   const node = createNode({ path: "app.hall", ...here, machine: usher, children: [{ id: "row", start }] });
   void node.start();
   nodeIn(world, "app");
@@ -110,7 +121,7 @@ describe("a template", () => {
   test("is read once for all its children, which keep their own id and args", async () => {
     let reads = 0;
     const template = {
-      start: ({ path, transport, clock }) => createNode({ path, transport, clock }),
+      start: ({ path, transport, clock }: StartContext) => createNode({ path, transport, clock }),
       get restart() {
         reads++;
         return "transient";
@@ -136,7 +147,7 @@ describe("a template", () => {
   });
 
   test("lets a child be stopped whose start waits for a hook of its telemetry", async () => {
-    const attach = (node) => node.path !== "hall" && node.onStart("never", () => new Promise(() => {}));
+    const attach = (node: Node) => node.path !== "hall" && node.onStart("never", () => new Promise(() => {}));
     const { root, run } = await hall({ telemetry: { attach } });
     const started = root.startChild({ id: "seat" }).catch(() => "called off");
     await run(100);
@@ -150,10 +161,15 @@ describe("children that come and go", () => {
   async function gateway() {
     const world = new SimulatedWorld({ seed: 1 });
     const app = nodeIn(world, "app");
-    const machineOptions = { children: ({ context }) => context.open.map((id) => ({ id })) };
+    const machineOptions = { children: ({ context }: Open) => context.open.map((id) => ({ id })) };
     const node = nodeIn(world, "app.gateway", { machine: door, machineOptions, supervision });
     await world.run(20_000);
-    return { world, app, node, list: (open) => void machineAt(node, "app.gateway").send({ type: "set", open }) };
+    return {
+      world,
+      app,
+      node,
+      list: (open: string[]) => void machineAt(node, "app.gateway").send({ type: "set", open }),
+    };
   }
 
   test("cause few reports, and the last one is right", async () => {
@@ -184,17 +200,19 @@ describe("children that come and go", () => {
 
   test("leave the other entries of a list unchecked", async () => {
     let checks = 0;
-    const countKeys = { ownKeys: (entry) => (checks++, Reflect.ownKeys(entry)) };
+    const countKeys = { ownKeys: (entry: object) => (checks++, Reflect.ownKeys(entry)) };
     class Seat {
       args = {};
-      constructor(id) {
+      id: string;
+      constructor(id: string) {
         this.id = id;
       }
     }
     const seats = ids(101).map((id) => new Proxy(new Seat(id), countKeys));
-    const machineOptions = { children: ({ context }) => context.open.map((at) => seats[at]) };
+    const machineOptions = { children: ({ context }: Open) => context.open.map((at) => seats[at]) };
     const { root, run } = await hall({ machine: door, machineOptions });
-    const list = (from) => machineAt(root, "hall").send({ type: "set", open: ids(100).map((_, at) => from + at) });
+    const list = (from: number) =>
+      machineAt(root, "hall").send({ type: "set", open: ids(100).map((_, at) => from + at) });
     void list(0);
     await run(1_000);
     checks = 0;
@@ -206,15 +224,15 @@ describe("children that come and go", () => {
 
   test("do not give the asynchronous context of their stop to a sibling's handler", async () => {
     const storage = new AsyncLocalStorage();
-    const nodes = {};
+    const nodes: Record<string, Node> = {};
     const commands = { look: () => storage.getStore() ?? "none" };
-    const start = ({ id, path, transport }) => (nodes[id] = createNode({ path, transport, commands }));
-    const children = ["leaving", "staying"].map((id) => ({ id, start, restart: "transient" }));
+    const start = ({ id, path, transport }: StartContext) => (nodes[id] = createNode({ path, transport, commands }));
+    const children = ["leaving", "staying"].map((id) => ({ id, start, restart: "transient" as const }));
     await using root = createNode({ path: "hall", transport: memoryTransport(), logger: "silent", children });
     await root.start();
     await root.until("SYNCHRONIZED");
     const seen = root.command("staying", "look");
-    await storage.run("the stop's", () => nodes.leaving.stop());
+    await storage.run("the stop's", () => nodes.leaving?.stop());
     expect(await seen).toBe("none");
   });
 });
@@ -222,15 +240,15 @@ describe("children that come and go", () => {
 describe("who follows the machine of a child that is removed", () => {
   async function followed() {
     const world = new SimulatedWorld({ seed: 1 });
-    const warnings = [];
-    const logger = { debug() {}, info() {}, warn: (_, text) => warnings.push(text), error() {} };
+    const warnings: string[] = [];
+    const logger = { debug() {}, info() {}, warn: (_: unknown, text: string) => warnings.push(text), error() {} };
     const app = nodeIn(world, "app", { logger });
     const machine = createMachine({ initial: "open", states: { open: {}, paid: {} } });
     const shop = nodeIn(world, "app.shop", { supervision: { template: { machine } } });
     await world.run(5_000);
     void shop.startChild({ id: "call" });
     await world.run(1_000);
-    const seen = { statuses: [], until: "waits" };
+    const seen = { statuses: [] as string[], until: "waits" };
     const handle = machineAt(app, "app.shop.call");
     void (async () => {
       for await (const { status } of handle.watch()) seen.statuses.push(status);
@@ -323,13 +341,17 @@ describe("a watcher elsewhere", () => {
     const { root, transport, clock, run } = await hall();
     for (const id of ids(600)) void root.startChild({ id });
     await run(1_000);
-    const listeners = [new Set(), new Set()];
-    const portAt = (own) => ({
-      post: (message) => clock.defer(() => listeners[1 - own].forEach((listener) => listener(message))),
-      listen: (listener) => (listeners[own].add(listener), () => void listeners[own].delete(listener)),
+    type Port = Parameters<typeof lendTransport>[0];
+    type Listeners = Set<Parameters<Port["listen"]>[0]>;
+    const portOf = (own: Listeners, other: Listeners): Port => ({
+      post: (message) => clock.defer(() => other.forEach((listener) => listener(message))),
+      listen: (listener) => (own.add(listener), () => void own.delete(listener)),
     });
-    const endLoan = lendTransport(portAt(0), transport, clock);
-    const ends = endsOf(watchNode({ transport: new PortTransport(portAt(1), transport), clock, path, subtree }));
+    const [lender, borrower]: [Listeners, Listeners] = [new Set(), new Set()];
+    const endLoan = lendTransport(portOf(lender, borrower), transport, clock);
+    const ends = endsOf(
+      watchNode({ transport: new PortTransport(portOf(borrower, lender), transport), clock, path, subtree }),
+    );
     await run(100_000);
     expect(ends).toEqual([]);
     void root.terminateChild("seat-0");
@@ -341,7 +363,7 @@ describe("a watcher elsewhere", () => {
 
 test("of two roots whose children are all on wires, the older one ends once they can hear each other", async () => {
   const world = new SimulatedWorld({ seed: 1 });
-  const options = { path: "shop", logger: "silent", children: [{ id: "till", machine: idle }] };
+  const options = { path: "shop", logger: "silent" as const, children: [{ id: "till", machine: idle }] };
   const older = world.process("older", (here) => createNode({ ...options, ...here }));
   older.on("node.fenced", () => {});
   await world.run(10_000);
@@ -358,9 +380,9 @@ test("of two roots whose children are all on wires, the older one ends once they
 describe("a supervisor that was replaced, and whose parent is gone,", () => {
   const till = { children: [{ id: "till", machine: idle }] };
 
-  async function endOfOlder(olderOptions, newerOptions) {
+  async function endOfOlder(olderOptions: object, newerOptions: object) {
     const world = new SimulatedWorld({ seed: 1 });
-    const shop = (name, options) =>
+    const shop = (name: string, options: object) =>
       world.process(name, (here) => createNode({ path: "app.shop", ...here, logger: "silent", ...options }));
     nodeIn(world, "app");
     const older = shop("older", olderOptions);
