@@ -45,7 +45,7 @@ export const TREES: Topic = {
     {
       name: "supervision",
       answer:
-        "Far more than in OTP: 4 to 10 times the memory, and 5 to 120 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000.",
+        "Far more than in OTP: 4 to 10 times the memory, and 5 to 120 times the CPU time. The highest figures are those of children with a machine. A child costs about the same among 100,000. Beside an entity of Effect's cluster, a child with a machine takes a one-way event sooner, but needs over twice the time for a start or an ask.",
       method:
         "The children run in their supervisor's process, and have no machine unless a row says so. OTP runs `gen_server`s on one scheduler. XState's `spawn` supervises nothing. Times are the CPU time of the whole process. The idle trees have no supervisors. The part `effect` compares 5,000 children that have a machine with as many entities of Effect's cluster, and checks every answer. A start ends with the first answer, a one-way event counts until it is handled, and asks run one at a time. A child runs a statechart, gets copies of its events, keeps a history, and has a supervisor with restart limits. An entity runs a handler, is addressed through a shard, and restarts after a defect, without a supervision tree or a restart limit. Neither side uses a network or persists anything. By default, Effect encodes and traces each request; the tuned entity does neither.",
       figures: [
