@@ -1,6 +1,6 @@
 /** The situations of a deploy that the drawn programs do not reach. */
 import { expect, test } from "vitest";
-import { type AnyEventObject, createMachine, raise } from "xstate";
+import { type AnyEventObject, createMachine, fromPromise, raise } from "xstate";
 import { ask, createNode, machineAt, type Node, reply, sendToNode } from "../../../src/index.js";
 import { SimulatedWorld } from "../../../src/testing/index.js";
 
@@ -138,6 +138,25 @@ test("a long call of a machine's node holds up its successor for only a second",
   await world.run(500);
   expect(await outcome(shop.call("shop.a", "version"), 700)).toBe(2);
   expect(await outcome(long, 20_000)).toBe("done");
+});
+
+test("a long call does not let a machine's promise run beside that of its successor", async () => {
+  const { world, add, outcome } = stage();
+  const slow = () => new Promise((resolve) => world.clock.setTimeout(() => resolve("done"), 5_000));
+  const log: string[] = [];
+  const poll = fromPromise(({ signal }) => {
+    log.push("begins");
+    return new Promise((resolve) => signal.addEventListener("abort", () => resolve(log.push("ends"))));
+  });
+  const options = { machine: createMachine({ invoke: { src: poll } }), commands: { slow } };
+  const shop = add("shop");
+  add("shop.a", options);
+  await world.run(1_000);
+  const long = shop.call("shop.a", "slow");
+  add("shop.a", options);
+  await world.run(2_000);
+  expect(await outcome(Promise.all([long, shop.call("shop.a", "slow")]), 10_000)).toEqual(["done", "done"]);
+  expect(log).toEqual(["begins", "ends", "begins"]);
 });
 
 test.for(["shop", "shop.a"])("the successor of a frozen %s serves within a second, and fences it", async (path) => {

@@ -6,10 +6,10 @@
  *       announcement may be a late one of a dead process.
  * PST2. The successor is admitted at once when the predecessor has left, does not answer, or has had `handoverMs`.
  * PST3. A child without children that has had calls or streams for a whole second finishes them beside its successor, so that a long call
- *       holds up no others.
+ *       holds up no others. One whose machine has actors does not, because their work would run twice.
  */
 import { HANDOVER_REASON } from "../../protocol/handover.js";
-import type { ReadyAnnounce } from "../../protocol/messages.js";
+import { type ReadyAnnounce, REASON_HAS_ACTORS } from "../../protocol/messages.js";
 import type { ChildLink } from "./child-link.js";
 import type { NodeCore } from "../core/core.js";
 
@@ -91,7 +91,8 @@ export class PredecessorStops {
     const isOverdue = waitedMs >= core.options.handoverMs;
     if (isOverdue && !wait.isConfirmed) return void this.#waits.delete(link);
     if (link.pending === 0 && !link.exchanges) wait.idleAtMs = core.now();
-    const mayOverlap = link.report?.nodes === 1 && core.now() - wait.idleAtMs >= OVERLAP_AFTER_MS; // PST3
+    const isHarmless = link.report?.nodes === 1 && (link.report.reasons & REASON_HAS_ACTORS) === 0;
+    const mayOverlap = isHarmless && core.now() - wait.idleAtMs >= OVERLAP_AFTER_MS; // PST3
     if (isSilent || isOverdue || mayOverlap) return this.#admit(link, wait); // PST2
     if (wait.isConfirmed && core.now() >= wait.toldAtMs + REPEAT_MS) {
       wait.toldAtMs = core.now();
