@@ -1,7 +1,7 @@
 /** The situations of a deploy that the drawn programs do not reach. */
 import { expect, test } from "vitest";
 import { type AnyEventObject, createMachine, fromPromise, raise } from "xstate";
-import { ask, createNode, machineAt, type Node, reply, sendToNode } from "../../../src/index.js";
+import { ask, createNode, machineAt, type Node, reply, sendToNode, streamCall } from "../../../src/index.js";
 import { SimulatedWorld } from "../../../src/testing/index.js";
 
 function stage() {
@@ -157,6 +157,33 @@ test("a long call does not let a machine's promise run beside that of its succes
   await world.run(2_000);
   expect(await outcome(Promise.all([long, shop.call("shop.a", "slow")]), 10_000)).toEqual(["done", "done"]);
   expect(log).toEqual(["begins", "ends", "begins"]);
+});
+
+test("a stop finishes a stream before it ends the sibling through which the caller has joined", async () => {
+  const { world, add, outcome } = stage();
+  async function* count() {
+    for (const number of [1, 2, 3])
+      yield await new Promise((resolve) => world.clock.setTimeout(() => resolve(number), 500));
+  }
+  const shop = world.process("shop", (here) => {
+    const start = ({ path }: { path: string }) => createNode({ path, ...here, logger: "silent", commands: { count } });
+    return createNode({
+      path: "shop",
+      ...here,
+      logger: "silent",
+      children: ["store", "gate"].map((id) => ({ id, start })),
+    });
+  });
+  const device = add("shop.gate.device");
+  await world.run(2_000);
+  const chunks: unknown[] = [];
+  const reading = (async () => {
+    for await (const chunk of streamCall(device, "shop.store", "count")) chunks.push(chunk);
+    return chunks;
+  })();
+  await world.run(700);
+  void shop.stop();
+  expect(await outcome(reading, 30_000)).toEqual([1, 2, 3]);
 });
 
 test.for(["shop", "shop.a"])("the successor of a frozen %s serves within a second, and fences it", async (path) => {

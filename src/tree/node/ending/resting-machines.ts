@@ -36,7 +36,13 @@ export interface RestingNode {
   readonly core: NodeCore;
   readonly children: Children;
   readonly owned: OwnedChildren;
-  readonly work: { readonly hasCommands: boolean; readonly isRelayingForOthers: boolean; needLane(): BuiltInLane };
+  readonly work: {
+    readonly hasCommands: boolean;
+    readonly isRelayingForOthers: boolean;
+    readonly sequelCallers: readonly string[];
+    needLane(): BuiltInLane;
+  };
+  readonly rest: { readonly hasJoiners: boolean; hasJoinedBelow(path: string): boolean };
   /** When the first quarter of an ancestor's stop ends; null unless that has closed this node. */
   closedUntilMs: number | null;
   /** It is coming to rest, and takes nothing more from the processes that go on. */
@@ -79,7 +85,14 @@ export class RestingMachines {
   get isIdle(): boolean {
     const isAtWork = ({ core, work }: RestingNode): boolean =>
       core.machine !== null || (core !== this.#core && work.isRelayingForOthers);
-    return this.#distant.every(({ link }) => link.hasOnlyHandlers) && !this.#nodes.some(isAtWork);
+    return this.#distant.every(({ link }) => link.hasOnlyHandlers) && !this.#nodes.some(isAtWork) && !this.#hasStreams;
+  }
+
+  /** Whether it serves a stream whose caller has joined a descendant, which might stop before the stream's handler. */
+  get #hasStreams(): boolean {
+    const { rest } = this.#nodes[0] as RestingNode;
+    const isJoiner = (caller: string): boolean => rest.hasJoinedBelow(caller);
+    return rest.hasJoiners && this.#nodes.some(({ work }) => work.sequelCallers.some(isJoiner));
   }
 
   get machines(): readonly HostedMachine[] {
@@ -89,7 +102,7 @@ export class RestingMachines {
   /** Whether a call that may need the machines has yet to be answered. */
   get hasCalls(): boolean {
     if (this.#isClosing || this.#ownCalls.some(({ hasWithoutSignal }) => hasWithoutSignal)) return true;
-    return this.#nodes.some(({ work }) => work.isRelayingForOthers);
+    return this.#nodes.some(({ work }) => work.isRelayingForOthers) || this.#hasStreams;
   }
 
   get owesAnswers(): boolean {
