@@ -258,9 +258,10 @@ describe("a child in another process", () => {
 describe("an event that its parent has not taken when its sender's process is gone", () => {
   /** `hq` has a schema that lets no `said` pass until `open` is called. */
   function gated(options: object = {}) {
-    const gate = Promise.withResolvers<boolean>();
-    const events = z.looseObject({ type: z.string() }).refine(async ({ type }) => type !== "said" || gate.promise);
-    return { ...following({ machineOptions: { events }, ...options }), open: () => gate.resolve(true) };
+    let open: (isOpen: boolean) => void;
+    const gate = new Promise<boolean>((resolve) => (open = resolve));
+    const events = z.looseObject({ type: z.string() }).refine(async ({ type }) => type !== "said" || gate);
+    return { ...following({ machineOptions: { events }, ...options }), open: () => open(true) };
   }
 
   it.for([

@@ -1,9 +1,9 @@
 /** The events that still wait in a replica when it stops, in virtual time. */
 import { expect, test } from "vitest";
 import { createMachine } from "xstate";
-import { createNode, sendToNode } from "../../src/index.js";
-import { SimulatedWorld } from "../../src/testing/index.js";
-import { Replicas } from "../simulation/events/replicas.js";
+import { createNode, sendToNode } from "../../../src/index.js";
+import { SimulatedWorld } from "../../../src/testing/index.js";
+import { Replicas } from "../../simulation/events/replicas.js";
 
 test("a replica that stops hands over its events for an absent node below the root", async () => {
   const world = new SimulatedWorld({ seed: 1 });
