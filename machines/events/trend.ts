@@ -15,7 +15,7 @@ const REPORTS_PER_PERIOD = 16;
 
 export class Trend {
   latestEnd: PeriodEnd | null = null;
-  readonly #periodMs: number;
+  readonly periodMs: number;
   readonly #arrivedAtMs: number;
   #sinceMs: number;
   /** The events that were added in this period, less those that were taken. */
@@ -24,8 +24,8 @@ export class Trend {
 
   /** `waitMs` is how long an event may wait. */
   constructor(waitMs: number, nowMs: number) {
-    this.#periodMs = waitMs / PERIODS_PER_WAIT;
-    this.#arrivedAtMs = nowMs + this.#periodMs * ARRIVAL_SHARE;
+    this.periodMs = waitMs / PERIODS_PER_WAIT;
+    this.#arrivedAtMs = nowMs + this.periodMs * ARRIVAL_SHARE;
     this.#sinceMs = nowMs;
   }
 
@@ -44,7 +44,7 @@ export class Trend {
   /** Returns the end of the period, if that has come. */
   noteTaken(count: number, nowMs: number): PeriodEnd | null {
     if (nowMs > this.#arrivedAtMs) this.#growth -= count;
-    return nowMs - this.#sinceMs < this.#periodMs ? null : { atMs: nowMs, hasShrunk: this.#growth < 0 };
+    return nowMs - this.#sinceMs < this.periodMs ? null : { atMs: nowMs, hasShrunk: this.#growth < 0 };
   }
 
   /** Whether a period that has ended where the backlog's oldest events wait also ends this one. */

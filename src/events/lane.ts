@@ -237,7 +237,8 @@ export class Lane<Item extends Post = Post> implements Backlog, BacklogAhead {
     const waiting = (this.#waiting ??= this.#newWaiting());
     if (this.hindrance?.kind !== hindrance.kind) Object.assign(waiting, { sinceMs: core.now(), tries: 0 });
     this.hindrance = hindrance;
-    waiting.wasAway = hindrance.kind !== "busy";
+    const isLongSilence = hindrance.kind === "silent" && core.now() - waiting.sinceMs >= waiting.trend.periodMs;
+    waiting.wasAway = hindrance.kind === "absent" || isLongSilence;
     if (hindrance === HELD) return;
     if (core.isOver) this.#drop(this.take(Infinity), hindrance.why);
     if (hindrance.isOfStop === true) this.#passReplies();
@@ -346,7 +347,7 @@ interface Waiting {
   /** Since when the lane has met this kind of hindrance, without any progress. */
   sinceMs: number;
   tries: number;
-  /** The latest hindrance was that the target, or a node on the way, was absent or silent. */
+  /** The latest hindrance was that the target, or a node on the way, was absent. A short silence may be a slow line. */
   wasAway: boolean;
   readonly trend: Trend;
   /** The latest argument of `noteAddedBehind`. */

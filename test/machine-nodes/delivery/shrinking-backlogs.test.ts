@@ -116,6 +116,17 @@ it.each([
   expect(faults()).toEqual({ missing: 0, drops: 0 });
 });
 
+it.each([
+  { rate: 64_000, count: 600, bytes: 10_000 },
+  { rate: 32_000, count: 30_000, bytes: 50 },
+])("delivers $count rows to a peer that seems silent between two answers", async ({ rate, count, bytes }) => {
+  const { world, send, faults } = await hubAndStore("two processes", 0);
+  world.network.throttle(["hub.store"], rate);
+  send(count, bytes);
+  await world.run(600_000);
+  expect(faults()).toEqual({ missing: 0, drops: 0 });
+});
+
 it.each(["one process", "two processes"] as const)("gives a slight overload in %s no extra time", async (layout) => {
   const { world, send, oldestMs } = await hubAndStore(layout, 105);
   send(350);
