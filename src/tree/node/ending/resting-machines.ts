@@ -90,9 +90,10 @@ export class RestingMachines {
 
   /** Whether it serves a stream whose caller has joined a descendant, which might stop before the stream's handler. */
   get #hasStreams(): boolean {
-    const { rest } = this.#nodes[0] as RestingNode;
+    const { rest, isSealed } = this.#nodes[0] as RestingNode;
     const isJoiner = (caller: string): boolean => rest.hasJoinedBelow(caller);
-    return rest.hasJoiners && this.#nodes.some(({ work }) => work.sequelCallers.some(isJoiner));
+    // One that has outlasted the time for owed work may never end.
+    return !isSealed && rest.hasJoiners && this.#nodes.some(({ work }) => work.sequelCallers.some(isJoiner));
   }
 
   get machines(): readonly HostedMachine[] {
