@@ -211,3 +211,11 @@ export function takesEvents({ transitions, events }: MachineChart, states: reado
   const active = new Set(["", ...states]);
   return transitions.some(({ from, event }) => active.has(from) && callersCanCause(event, events));
 }
+
+export function actionsOf(machine: AnyStateMachine): readonly unknown[] {
+  const actions = withDescendants(machine.root).flatMap((node) => {
+    const transitions = [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
+    return [...node.entry, ...node.exit, ...transitions.flatMap((transition) => transition.actions)];
+  });
+  return [...actions, ...Object.values<unknown>(machine.implementations.actions)];
+}

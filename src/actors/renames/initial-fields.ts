@@ -1,7 +1,7 @@
 /** Finds the context fields with which a machine starts, and those that its actions set later. */
 import type { AnyStateMachine } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
-import { withDescendants } from "../../statechart/describe.js";
+import { actionsOf } from "../../statechart/describe.js";
 import { nameOfEntry, returnedLiteralIn, tokensOf } from "../statechart/constant-expressions.js";
 import { ANY_FIELD, tracedValue } from "../statechart/traced-value.js";
 
@@ -67,12 +67,4 @@ export function assignsUnnamedFields(machine: AnyStateMachine): boolean {
 function namesAllFields(source: string): boolean {
   const entries = returnedLiteralIn(source)?.entries;
   return entries?.every((entry) => nameOfEntry(entry) !== null || entry.join("") === "...context") ?? false;
-}
-
-function actionsOf(machine: AnyStateMachine): readonly unknown[] {
-  const actions = withDescendants(machine.root).flatMap((node) => {
-    const transitions = [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
-    return [...node.entry, ...node.exit, ...transitions.flatMap((transition) => transition.actions)];
-  });
-  return [...actions, ...Object.values<unknown>(machine.implementations.actions)];
 }

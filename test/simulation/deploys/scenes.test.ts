@@ -1,6 +1,6 @@
 /** The situations of a deploy that the drawn programs do not reach. */
 import { expect, test } from "vitest";
-import { type AnyEventObject, createMachine, fromPromise, raise } from "xstate";
+import { type AnyEventObject, createMachine, fromPromise, raise, spawnChild } from "xstate";
 import { ask, createNode, machineAt, type Node, reply, sendToNode, streamCall } from "../../../src/index.js";
 import { SimulatedWorld } from "../../../src/testing/index.js";
 
@@ -157,6 +157,22 @@ test("a long call does not let a machine's promise run beside that of its succes
   await world.run(2_000);
   expect(await outcome(Promise.all([long, shop.call("shop.a", "slow")]), 10_000)).toEqual(["done", "done"]);
   expect(log).toEqual(["begins", "ends", "begins"]);
+});
+
+test("a long call keeps the successor of a machine waiting that spawns only now and then", async () => {
+  const { world, add } = stage();
+  const slow = () => new Promise((resolve) => world.clock.setTimeout(() => resolve("done"), 5_000));
+  const poll = spawnChild(fromPromise(async () => {}));
+  const options = { machine: createMachine({ on: { poll: { actions: poll } } }), commands: { slow } };
+  const shop = add("shop");
+  const old = add("shop.a", options);
+  await world.run(1_000);
+  void shop.call("shop.a", "slow");
+  const next = add("shop.a", options);
+  await world.run(4_000);
+  expect(next.state).toBe("DISCONNECTED");
+  await world.run(3_000);
+  expect([old.state, next.state]).toEqual(["DISCONNECTED", "SYNCHRONIZED"]);
 });
 
 test("a stop finishes a stream before it ends the sibling through which the caller has joined", async () => {
