@@ -190,6 +190,8 @@ test("a clock that is behind does not put an effect before its cause", async () 
   const bell = await startSupervisor("bell", { machine });
   await send(bell.path, "ring");
   await stage.open(`sequence/${bell.path}`);
+  // The observer learns of a new node a little later, and may have drawn the other one first.
+  await stage.sees(/\bring\b/, DIAGRAM);
   await stage.sees(/The clock of shop.shipping.late is about [\d,]{6} ms behind/, DIAGRAM);
   expect((await arrows()).map((label) => label.split(" ")[0])).toEqual(["(start)", "ring", "add"]);
 });
