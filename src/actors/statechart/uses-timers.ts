@@ -1,26 +1,20 @@
 /** Finds out whether a machine sets timers, as far as its declaration shows. */
-import type { AnyStateMachine, AnyStateNode } from "xstate";
-import { isMachine, withDescendants } from "../../statechart/describe.js";
+import type { AnyStateMachine } from "xstate";
+import { actionsOf, isMachine, withDescendants } from "../../statechart/describe.js";
 
 /** Whether the machine, or one that it may invoke or spawn, has an `after` or a delayed `raise` or `sendTo`. */
 export function usesTimers(machine: AnyStateMachine, seen: Set<AnyStateMachine> = new Set()): boolean {
   if (seen.has(machine)) return false;
   seen.add(machine);
   const nodes = withDescendants(machine.root);
-  const { actions: named, actors } = machine.implementations;
-  const actions = [...nodes.flatMap(actionsOf), ...Object.values<unknown>(named)];
+  const actions = actionsOf(machine);
   if (nodes.some(({ after }) => after.length > 0) || actions.some(isDelayed)) return true;
   const invoked = nodes.flatMap(({ config }) => [config.invoke ?? []].flat());
   const children = [
-    ...Object.values<unknown>(actors),
+    ...Object.values<unknown>(machine.implementations.actors),
     ...[...invoked, ...actions].map((each) => Reflect.get(Object(each), "src") as unknown),
   ];
   return children.some((child) => isMachine(child) && usesTimers(child, seen));
-}
-
-function actionsOf({ entry, exit, transitions, always = [] }: AnyStateNode): unknown[] {
-  const all = [...[...transitions.values()].flat(), ...always];
-  return [...entry, ...exit, ...all.flatMap(({ actions }) => actions)];
 }
 
 function isDelayed(action: unknown): boolean {
